@@ -33,7 +33,7 @@ common="$product engines examples Cargo.toml rust-toolchain.toml .cargo .config 
 harness='e2e/src e2e/suite.sh'
 controller='crates/controller crates/cluster'
 operations='src/ops src/plumbing src/servers*'
-guard='src/*/guard.rs crates/cluster/src/guard.rs'
+guard='src/*/guard* crates/cluster/src/guard.rs'
 # The code that runs a task in a pod, and passes on its input and output.
 tasks='src/ops/run* src/plumbing/runner.rs src/plumbing/exec* crates/cluster/src/exec.rs src/plumbing/set.rs crates/cluster/src/run* crates/hook/src'
 # The code that stores backups and reads them back.
@@ -62,8 +62,8 @@ policies() {
 postgres="$(policies postgres postgres-basic) engines/postgres-basic/tests/image* engines/postgres-basic/tests/charts"
 redis=$(policies redis redis-basic redis-failover)
 
-stage test           240 always 'make test' .
-stage test-rest      120 always 'make test-rest' .
+stage test           150 always 'make test' .
+stage test-rest       90 always 'make test-rest' .
 stage lint           120 always 'make lint' .
 stage scripts         90 always 'make scripts' engines crates/testing/scripts
 # `make test` and `make test-rest` run these tests with fewer cases, or leave them out because they need further programs.

@@ -76,7 +76,7 @@ impl SetSummary {
         capacity.into_iter().flat_map(|capacity| &capacity.problems).map(move |problem| {
             let text = problem.describe(self.name());
             let reserves = problem.pods.iter().filter_map(|ordinal| capacity?.pods.get(ordinal)?.reserve.as_ref());
-            let summary = shortage_without_quotation(&text, reserves).to_owned();
+            let summary = shortage_without_quotation(&text, reserves.map(|reserve| reserve.text.as_str())).to_owned();
             Trouble::new(&problem.rule, text).with_summary(&summary)
         })
     }

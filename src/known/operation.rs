@@ -79,7 +79,7 @@ impl Operation {
     /// Continues with what the controller says about it.
     fn held(mut self, hold: Option<&Hold>) -> Self {
         if let Some(hold) = hold {
-            let (situation, advice) = situation_and_advice(hold);
+            let (situation, advice) = situation_and_advice(&hold.why);
             situation.clone_into(&mut self.says);
             advice.clone_into(&mut self.then);
             self.phase = match hold.reason.parse() {

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 use guardian_core::draft::{self, Draft, Objects, Wishes};
 use guardian_core::recognition::Neighbours;
-use guardian_objects::{Object, StatefulSet, Typed as _};
+use guardian_objects::{Object, StatefulSet};
 
 use crate::plumbing::cluster::Cluster;
 use crate::plumbing::failure::Failure;
@@ -48,7 +48,6 @@ pub(crate) async fn of_cluster(
             format!("there is no StatefulSet in {namespace}: name another namespace with -n, or manifests with -f").into()
         );
     }
-    let sets: Vec<StatefulSet> = sets.into_iter().map(with_kind).collect();
     let others = stored::objects(cluster, namespace).await?;
     let neighbours = Neighbours::of(others.iter().collect());
     let around = |set: &StatefulSet| if name.is_some() { others.iter().collect() } else { neighbours.around(set) };
@@ -61,13 +60,6 @@ pub(crate) async fn of_cluster(
         }
     }
     Ok(drafts)
-}
-
-/// The items of a list have no kind.
-fn with_kind(mut set: StatefulSet) -> StatefulSet {
-    set.api_version_mut().set("apps/v1");
-    set.kind_mut().set(StatefulSet::KIND);
-    set
 }
 
 /// Writes a policy for each StatefulSet that one fits, and says why none fits the others.

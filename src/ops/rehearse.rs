@@ -1,6 +1,5 @@
 //! Prepares a rehearsal from manifests, and from a saved ledger.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 
 use guardian_core::guard_status::{self, GuardStatus, State};
@@ -8,7 +7,7 @@ use guardian_core::ledger::{self, Ledger};
 use guardian_core::policy::Policy;
 use guardian_core::quantity::counted;
 use guardian_core::rehearse::{self, Options, Rehearsal, Replayed, Report};
-use guardian_objects::{Object, StatefulSet, of_kind};
+use guardian_objects::{ConfigMap, Object, StatefulSet, of_kind};
 
 use super::inject::{Manifests, applied};
 use crate::known;
@@ -40,8 +39,8 @@ fn read_ledger(path: &Path) -> Result<Ledger, Failure> {
     let name = path.display().to_string();
     let is_ledger = |map: &Object| map.name().starts_with(ledger::NAME_PREFIX);
     let map = documents.iter().map(|document| stored(&document.value)).find(is_ledger);
-    let data = map.as_ref().and_then(|map| map.as_json().get("data")).and_then(|data| serde_json::from_value(data.clone()).ok());
-    let data: BTreeMap<String, String> = data.ok_or_else(|| {
+    let data = map.map(|map| ConfigMap::from_json(map.into_json()).data());
+    let data = data.filter(|data| !data.is_empty()).ok_or_else(|| {
         format!("{name} has no ledger: save one with `kubectl get configmap {}SET -o yaml`", ledger::NAME_PREFIX)
     })?;
     Ledger::read(&data).map_err(|error| format!("{name}: {error}").into())

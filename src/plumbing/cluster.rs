@@ -194,15 +194,14 @@ impl Cluster {
         self.read_sorted("PersistentVolumeClaims", namespace, ListParams::default()).await
     }
 
-    /// Reads a list page by page, and sorts it by name. The items stay as the API server has returned them, so they have no `kind`.
+    /// Reads a list page by page, and sorts it by name.
     async fn read_sorted<K: Typed<Schema: Namespaced>>(
         &self,
         what: &str,
         namespace: &str,
         select: ListParams,
     ) -> Result<Vec<K>, Failure> {
-        let what = format!("list the {what} in {namespace}");
-        let mut objects: Vec<K> = self.all_pages(&what, &requests_for::<K>(namespace), select.limit(PAGE)).await?;
+        let mut objects: Vec<K> = self.read_all(what, namespace, &select.limit(PAGE)).await?;
         objects.sort_by(|a, b| a.name().cmp(b.name()));
         Ok(objects)
     }
@@ -256,6 +255,18 @@ impl Cluster {
             Some(404) => format!("there is no StatefulSet {name} in {namespace}").into(),
             _ => error,
         })
+    }
+
+    /// Applies a JSON Patch, and returns the changed object.
+    pub(crate) async fn patch<K: Typed<Schema: Namespaced>>(
+        &self,
+        namespace: &str,
+        name: &str,
+        operations: json_patch::Patch,
+    ) -> Result<K, Failure> {
+        let as_guardian = PatchParams { field_manager: Some("guardian".to_owned()), ..PatchParams::default() };
+        let request = requests_for::<K>(namespace).patch(name, &as_guardian, &Patch::<()>::Json(operations));
+        call(format!("change the {} {name}", K::KIND), self.send(request)).await
     }
 
     /// Unlike `Api`, it leaves the type of the response to the caller, so that unknown fields can be kept.
@@ -369,9 +380,7 @@ impl Cluster {
     /// The webhook's pods, sorted by name.
     pub(crate) async fn webhook_pods(&self) -> Result<Vec<Pod>, Failure> {
         let labelled = ListParams::default().labels("app.kubernetes.io/name=guardian-webhook");
-        let mut pods: Vec<Pod> = self.read_all("pods", &self.installation, &labelled).await?;
-        pods.sort_by(|a, b| a.name().cmp(b.name()));
-        Ok(pods)
+        self.read_sorted("pods", &self.installation, labelled).await
     }
 
     /// The Deployment of the webhook.
@@ -414,4 +423,34 @@ fn set_kind(object: &mut Object, api_version: &str, kind: &str) {
 
 fn guarded() -> ListParams {
     ListParams::default().labels(&format!("{}=true", names::GUARDED))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::convert::Infallible;
+
+    use http_body_util::Full;
+    use hyper::body::Bytes;
+
+    use super::*;
+
+    /// Like a real API server, it leaves the kind out of the items of a list.
+    fn cluster_with_one_object_of_each_kind() -> Cluster {
+        let list = r#"{"metadata": {}, "items": [{"metadata": {"name": "db"}}]}"#;
+        let service = tower::service_fn(move |_: http::Request<Body>| async move {
+            Ok::<_, Infallible>(http::Response::new(Full::<Bytes>::from(list)))
+        });
+        let name = ClusterTitle::Context("test".to_owned());
+        Cluster { client: Client::new(service, "default"), name, installation: "stateful-guardian".to_owned() }
+    }
+
+    /// The core finds the other StatefulSets of a database by their kind.
+    #[tokio::test]
+    async fn the_items_of_every_list_have_their_kind() {
+        let cluster = cluster_with_one_object_of_each_kind();
+        assert_eq!(cluster.sets("shop").await.unwrap()[0].kind(), "StatefulSet");
+        assert_eq!(cluster.claims("shop").await.unwrap()[0].kind(), "PersistentVolumeClaim");
+        assert_eq!(cluster.guarded_pods("shop").await.unwrap()[0].kind(), "Pod");
+        assert_eq!(cluster.webhook_pods().await.unwrap()[0].kind(), "Pod");
+    }
 }

@@ -1,7 +1,8 @@
 //! Why a pod does not start, in the words of Kubernetes, and what ends that. The status of the pod says it, or an Event does, such as of a missing Secret.
 
-use guardian_hook::protocol::FAILED;
 use jiff::Timestamp;
+
+use crate::stored_sentences::runner::hook_failures;
 
 /// Maximum bytes of a message of Kubernetes that are quoted. That of an image or a network may contain a whole answer of another program.
 const MAX_QUOTED: usize = 400;
@@ -78,9 +79,8 @@ pub fn obstacle(unscheduled: Option<(&str, &str)>, containers: &[Container<'_>])
 /// The last output of the hook `init`, if the runner has written its failure into this termination message.
 #[must_use]
 pub fn why_init_failed(message: &str) -> Option<String> {
-    let of_init = message.lines().rev().filter_map(|line| line.strip_prefix(FAILED)?.strip_prefix("init "));
-    let (_, output) = of_init.into_iter().find_map(|line| line.split_once(", last output: "))?;
-    Some(output.trim().replace(char::is_control, " ")).filter(|output| !output.is_empty())
+    let of_init = hook_failures(message).find(|failure| failure.stop_reason.is_none())?;
+    Some(of_init.last_output.trim().replace(char::is_control, " ")).filter(|output| !output.is_empty())
 }
 
 /// Whether the scheduler has ruled out nodes because the pod's volume is bound to another one. Its words differ between versions of Kubernetes.

@@ -5,6 +5,8 @@
 use std::fmt;
 use std::str::FromStr;
 
+use crate::stored_sentences::lifecycle::before_changing_words;
+
 /// A word that is not a known reason of the requested kind: it comes from a newer guardian, or from a person.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{word:?} is not a {kind} reason known to this version")]
@@ -258,7 +260,7 @@ pub(crate) fn subject<'t>(reason: &str, why: &'t str) -> &'t str {
     let changes = [Hold::PodPending, Hold::PodTerminating, Hold::NoWrites, Hold::LoginFailed, Hold::VolumeGrowing]
         .iter()
         .any(|hold| hold.as_str() == reason);
-    why.split_once(": ").filter(|_| changes).map_or(why, |(subject, _)| subject)
+    if changes { before_changing_words(why) } else { why }
 }
 
 #[cfg(test)]

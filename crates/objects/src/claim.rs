@@ -50,6 +50,17 @@ kind!(Claim like core::PersistentVolumeClaim);
 kind!(PersistentVolume like core::PersistentVolume);
 kind!(StorageClass like storage::StorageClass);
 
+impl StorageClass {
+    /// The class with this name, or the default one if a PVC names none.
+    pub fn choose<'c>(classes: &'c [Self], name: Option<&str>) -> Option<&'c Self> {
+        let is_default = |class: &&Self| class.annotation("storageclass.kubernetes.io/is-default-class") == Some("true");
+        match name {
+            Some(name) => crate::named(classes, name),
+            None => classes.iter().find(is_default),
+        }
+    }
+}
+
 impl Claim {
     /// Whether it has a volume, and is not being deleted.
     pub fn is_usable(&self) -> bool {

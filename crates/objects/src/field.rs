@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use bytemuck::TransparentWrapper;
 use jiff::Timestamp;
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 /// A map of texts, such as labels.
 pub type Texts = BTreeMap<String, String>;
@@ -30,12 +30,18 @@ pub(crate) fn read<'j, F: Field<'j>>(json: &'j Value, path: &str) -> F {
     F::convert(find(json, path))
 }
 
+/// A copy with only these fields. It is for a list of what is safe to copy, which leaves out the fields of a newer Kubernetes on purpose.
+pub fn with_only<M: Model>(part: &M, keys: &[&str]) -> M {
+    let member = |key: &&str| Some(((*key).to_owned(), M::peel_ref(part).get(key)?.clone()));
+    M::wrap(Value::Object(keys.iter().filter_map(member).collect::<Map<_, _>>()))
+}
+
 /// A type of `k8s_openapi` ignores an unknown field, and refuses a known one with a value that fits no field.
 #[cfg(test)]
 pub(crate) fn is_in_schema<S: serde::de::DeserializeOwned>(path: &'static str) -> bool {
-    let accepts = |path, value: Value| {
-        let mut object = Value::Null;
-        crate::Edit::<()>::new(&mut object, path).set(value);
+    let accepts = |path: &str, value: Value| {
+        let keys: Vec<&str> = steps(path).collect();
+        let object = keys.into_iter().rfold(value, |inner, key| serde_json::json!({key: inner}));
         S::deserialize(object).is_ok()
     };
     let (parent, _) = path.rsplit_once('/').unwrap();

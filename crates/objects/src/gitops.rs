@@ -34,6 +34,13 @@ impl GitOps {
     }
 }
 
+impl StatefulSet {
+    /// The GitOps tool that manages it.
+    pub fn gitops(&self) -> Option<GitOps> {
+        GitOps::of(self)
+    }
+}
+
 impl Display for GitOps {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         f.write_str(match self {

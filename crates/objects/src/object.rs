@@ -43,6 +43,15 @@ models! {
         is_controller: bool = "/controller";
     }
 
+    /// A condition in the status of an object.
+    Condition like core::PodCondition {
+        name, name_mut: &str = "/type";
+        status, status_mut: &str = "/status";
+        reason: &str = "/reason";
+        message: Option<&str> = "/message";
+        last_transition_time: Option<Timestamp> = "/lastTransitionTime";
+    }
+
     /// An entry of `managedFields`.
     ManagedFields like meta::ManagedFieldsEntry {
         manager: &str = "/manager";

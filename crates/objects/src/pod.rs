@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use crate::PodSpec;
+use crate::{Condition, PodSpec};
 
 models! {
     /// A pod.
@@ -16,15 +16,6 @@ models! {
         conditions: &[Condition] = "/status/conditions";
         statuses: &[ContainerStatus] = "/status/containerStatuses";
         init_statuses: &[ContainerStatus] = "/status/initContainerStatuses";
-    }
-
-    /// A condition in the status of an object.
-    Condition like core::PodCondition {
-        name, name_mut: &str = "/type";
-        status, status_mut: &str = "/status";
-        reason: &str = "/reason";
-        message: Option<&str> = "/message";
-        last_transition_time: Option<Timestamp> = "/lastTransitionTime";
     }
 
     /// The status of a container.

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::pod_template::with_only;
+use crate::field::with_only;
 use crate::{Container, NodeSelector, Resources, SecurityContext, Texts, Volume};
 
 models! {

@@ -1,7 +1,8 @@
 //! Reads and edits the pod template of a StatefulSet, for pods that stand in for one of its own.
 
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
+pub use crate::field::with_only;
 use crate::{Container, EnvVar, Model, StatefulSet, Volume, named, names};
 
 /// The user of the guardian's image. Any other than 0 would do.
@@ -67,10 +68,4 @@ fn rename_within(value: &mut Value, rename: &mut dyn FnMut(&'static str, &mut St
             }
         }
     }
-}
-
-/// A copy with only these fields. It is for a list of what is safe to copy, which leaves out the fields of a newer Kubernetes on purpose.
-pub fn with_only<M: Model>(part: &M, keys: &[&str]) -> M {
-    let member = |key: &&str| Some(((*key).to_owned(), M::peel_ref(part).get(key)?.clone()));
-    M::wrap(Value::Object(keys.iter().filter_map(member).collect::<Map<_, _>>()))
 }

@@ -1,15 +1,35 @@
 //! The data of a StatefulSet that Kubernetes deletes together with pods, or with the StatefulSet.
 
+use std::fmt;
 use std::path::Path;
 
 use crate::{Container, StatefulSet};
 
 /// The path of the field that says when PVCs are deleted.
 pub const POLICY: [&str; 2] = ["spec", "persistentVolumeClaimRetentionPolicy"];
-/// Its member about pods that are scaled away.
-pub const WHEN_SCALED: &str = "whenScaled";
-/// Its member about the StatefulSet.
-pub const WHEN_DELETED: &str = "whenDeleted";
+
+/// A member of that field.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Occasion {
+    /// Pods are scaled away.
+    Scaled,
+    /// The StatefulSet is deleted.
+    Deleted,
+}
+
+impl fmt::Display for Occasion {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Scaled => "whenScaled",
+            Self::Deleted => "whenDeleted",
+        })
+    }
+}
+
+/// The member `whenScaled`.
+pub const WHEN_SCALED: Occasion = Occasion::Scaled;
+/// The member `whenDeleted`.
+pub const WHEN_DELETED: Occasion = Occasion::Deleted;
 
 /// Volumes of a pod that are deleted with it.
 const SHORT_LIVED: [&str; 2] = ["emptyDir", "ephemeral"];
@@ -31,8 +51,11 @@ pub struct ShortLived<'s> {
 
 /// Whether Kubernetes deletes PVCs of a StatefulSet at [`WHEN_SCALED`] or [`WHEN_DELETED`].
 #[must_use]
-pub fn deletes_claims(set: &StatefulSet, when: &str) -> bool {
-    let policy = if when == WHEN_SCALED { set.retention_when_scaled() } else { set.retention_when_deleted() };
+pub fn deletes_claims(set: &StatefulSet, when: Occasion) -> bool {
+    let policy = match when {
+        Occasion::Scaled => set.retention_when_scaled(),
+        Occasion::Deleted => set.retention_when_deleted(),
+    };
     policy == "Delete" && has_claims(set)
 }
 

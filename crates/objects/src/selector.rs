@@ -6,7 +6,7 @@ models! {
     /// A selector of labels.
     LabelSelector like meta::LabelSelector {
         match_labels: Texts = "/matchLabels";
-        match_expressions: &[Requirement] = "/matchExpressions";
+        match_expressions, match_expressions_mut: &[Requirement] = "/matchExpressions";
     }
 
     /// A condition for one label or field.

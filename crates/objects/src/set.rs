@@ -5,7 +5,6 @@ use std::ops::Range;
 
 use serde_json::{Value, json};
 
-use crate::gitops::GitOps;
 use crate::{Claim, LabelSelector, PodSpec, PodTemplate, Texts};
 
 models! {
@@ -46,6 +45,11 @@ impl StatefulSet {
         first..first.saturating_add(self.declared_replicas().unwrap_or(1))
     }
 
+    /// Like [`Self::ordinals`], but empty for a manifest that the API server would refuse for a wrong type.
+    pub fn valid_ordinals(&self) -> Range<u32> {
+        if self.check_types_of_state().is_ok() { self.ordinals() } else { 0..0 }
+    }
+
     /// The number of pods that it should have.
     pub fn replicas(&self) -> u32 {
         self.ordinals().end - self.first_ordinal()
@@ -65,11 +69,6 @@ impl StatefulSet {
     pub fn present_revision(&self) -> Option<&str> {
         let revision = self.update_revision();
         (self.is_observed() && !revision.is_empty()).then_some(revision)
-    }
-
-    /// The GitOps tool that manages it.
-    pub fn gitops(&self) -> Option<GitOps> {
-        GitOps::of(self)
     }
 
     /// The PVC behind a volume of the pod with this ordinal.

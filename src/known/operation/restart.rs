@@ -113,7 +113,7 @@ impl SetSummary {
         if let Some(answer) = answer.filter(|answer| waits.is_some_and(|waits| waits.container_id == answer.container_id)) {
             return Some(Part::Answered(in_words(answer)));
         }
-        let why = self.hold_of(RESTART).and_then(|hold| why_pod_is_missing(hold, &name));
+        let why = self.hold_of(RESTART).and_then(|hold| why_pod_is_missing(&hold.why, &name));
         let is_member = why.is_some() || answer.is_some() || state.answered.contains_key(&ordinal);
         let unknown = if pod.is_some() { "has not answered yet" } else { "has no pod" };
         is_member.then(|| Part::Missing(why.unwrap_or(unknown).to_owned()))
@@ -125,7 +125,7 @@ impl SetSummary {
         if self.restart().is_some() {
             return None;
         }
-        let position = self.last_success("position", Some(&chosen.pod)).and_then(reported_position);
+        let position = self.last_success("position", Some(&chosen.pod)).and_then(|record| reported_position(&record.message));
         Some((chosen.at, &chosen.pod, position.unwrap_or("-")))
     }
 }

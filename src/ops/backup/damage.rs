@@ -1,7 +1,7 @@
 //! Which failures come from a damaged repository. The ledger has to learn of those, so a failure keeps that cause when it is quoted.
 
 use guardian_core::ledger::State;
-use guardian_core::stored_sentences::backups::tells_of_damage;
+use guardian_core::stored_sentences::backups::names_damage;
 use jiff::Timestamp;
 
 use super::restic;
@@ -35,7 +35,7 @@ pub(super) fn quoting(error: &Failure, message: String) -> Failure {
 
 /// A failure with a message that quotes a reason from the ledger or the archive. Those store only its text.
 pub(crate) fn quoting_stored(reason: &str, message: String) -> Failure {
-    failure(tells_of_damage(reason), message)
+    failure(names_damage(reason), message)
 }
 
 /// Has the ledger remember it if a step has failed for a damaged repository.

@@ -7,7 +7,6 @@ use guardian_core::admission::{self, Patch};
 use guardian_core::policy::Policy;
 use guardian_core::request::first_restart;
 use guardian_objects::StatefulSet;
-use http::Request;
 use serde_json::{Value, json};
 
 use crate::ops::new::stored;
@@ -101,12 +100,7 @@ async fn restore_template(cluster: &Cluster, namespace: &str, mut set: StatefulS
 
 /// Applies the patch to the version that was read, because positions in lists are valid only there.
 async fn apply(cluster: &Cluster, namespace: &str, set: &StatefulSet, patch: &Patch) -> Result<StatefulSet, Failure> {
-    let name = set.name();
     let mut operations = vec![json!({"op": "test", "path": "/metadata/resourceVersion", "value": set.resource_version()})];
     operations.extend(serde_json::from_str::<Vec<Value>>(patch.json())?);
-    let path = format!("/apis/apps/v1/namespaces/{namespace}/statefulsets/{name}?fieldManager=guardian");
-    let request = Request::patch(path).header("content-type", "application/json-patch+json");
-    let request = request.body(Value::from(operations).to_string().into_bytes());
-    let changed = async { cluster.client.request(request.map_err(kube::Error::HttpError)?).await };
-    call(format!("change the StatefulSet {name}"), changed).await
+    cluster.patch(namespace, set.name(), serde_json::from_value(operations.into())?).await
 }

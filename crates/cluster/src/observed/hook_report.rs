@@ -1,7 +1,7 @@
 //! Reads the failure of an `init` or `preStop` hook from the termination message of a container.
 
 use guardian_core::reason;
-use guardian_hook::protocol::FAILED;
+use guardian_core::stored_sentences::runner::{HookFailure, hook_failures};
 use serde::{Deserialize as _, Deserializer};
 
 /// What a termination message says about a hook.
@@ -15,18 +15,17 @@ pub(super) struct HookReport {
 
 /// Reads a termination message. Everything else in it is the application's, and is dropped.
 pub(super) fn report<'de, D: Deserializer<'de>>(message: D) -> Result<Option<HookReport>, D::Error> {
-    Ok(Option::<String>::deserialize(message)?.and_then(|message| message.lines().rev().find_map(read)))
+    Ok(Option::<String>::deserialize(message)?.and_then(|message| hook_failures(&message).next().map(HookReport::from)))
 }
 
-/// Reads one line. With `terminationMessagePolicy: FallbackToLogsOnError`, the runner's log may be there as well: it names every `preStop`, but without
-/// its last output behind it.
-fn read(line: &str) -> Option<HookReport> {
-    let line = line.strip_prefix(FAILED).filter(|line| line.contains(", last output: "))?;
-    if line.starts_with("init ") {
-        return Some(HookReport { hook: "init", reason: reason::Start::Unknown.to_string(), message: line.to_owned() });
+impl From<HookFailure<'_>> for HookReport {
+    fn from(failure: HookFailure<'_>) -> Self {
+        let (hook, reason) = match failure.stop_reason {
+            Some(reason) => ("preStop", reason.to_owned()),
+            None => ("init", reason::Start::Unknown.to_string()),
+        };
+        Self { hook, reason, message: format!("{hook} {}", failure.report) }
     }
-    let (reason, how) = line.strip_prefix("preStop (")?.split_once(") ")?;
-    Some(HookReport { hook: "preStop", reason: reason.to_owned(), message: format!("preStop {how}") })
 }
 
 #[cfg(test)]

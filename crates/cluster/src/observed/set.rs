@@ -72,7 +72,7 @@ struct SetSpec {
     pod_management_policy: String,
     ordinals: Ordinals,
     volume_claim_templates: Vec<Template>,
-    selector: Value,
+    selector: guardian_objects::LabelSelector,
     template: PodTemplate,
     update_strategy: UpdateStrategy,
     min_ready_seconds: u32,

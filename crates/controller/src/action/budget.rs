@@ -4,6 +4,7 @@ use guardian_cluster::{ApiError, call, if_unchanged};
 use guardian_core::lifecycle::{Budget, BudgetChange, Limit, Observed, budget_name};
 use guardian_core::names;
 use guardian_core::policy::Requirement;
+use guardian_objects::LabelSelector;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::api::{Patch, PatchParams, PostParams};
 use kube::{Api, Client};
@@ -35,11 +36,11 @@ fn owners(observed: &Observed) -> Value {
 }
 
 /// The selector of the StatefulSet, without the pods of other budgets. Lists are replaced as a whole in a merge patch, so it is always complete.
-fn selector(observed: &Observed, limit: &Limit) -> Value {
+fn selector(observed: &Observed, limit: &Limit) -> LabelSelector {
     let mut selector = observed.set.selector.clone();
-    let own = selector.get("matchExpressions").and_then(Value::as_array).cloned().unwrap_or_default();
-    let all: Vec<Value> = own.into_iter().chain(limit.part.iter().map(Requirement::written)).collect();
-    json_patch::merge(&mut selector, &json!({"matchExpressions": all}));
+    let own = selector.match_expressions().iter().map(|requirement| requirement.as_json().clone());
+    let all: Vec<Value> = own.chain(limit.part.iter().map(Requirement::written)).collect();
+    selector.match_expressions_mut().set(all);
     selector
 }
 

@@ -75,7 +75,7 @@ impl<'r> Object<'r> {
     /// The GitOps tool that manages it. This parses all of its metadata.
     pub(super) fn gitops(self) -> Option<GitOps> {
         let metadata: serde_json::Value = serde_json::from_str(self.0.get("metadata")?.text()).ok()?;
-        GitOps::of(&guardian_objects::Object::from_json([("metadata", metadata)].into_iter().collect()))
+        GitOps::of(&guardian_objects::Object::from_json(serde_json::json!({"metadata": metadata})))
     }
 
     /// Who has written which fields.

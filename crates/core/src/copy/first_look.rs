@@ -3,10 +3,10 @@
 //! A new PVC with files has got the folder of another PVC. So the pods change nothing: they mount it read-only, and have no `fsGroup`, for
 //! which the kubelet would change every file.
 
-use guardian_objects::{Claim, Container, Object, Pod, PodSpec, PodTemplate, named, ordinal, without_nulls};
+use guardian_objects::{Claim, Container, Object, Pod, PodSpec, PodTemplate, StatefulSet, named, ordinal, without_nulls};
 use serde_json::{Value, json};
 
-use super::own_claims::{claims_of, ephemeral_samples, valid_ordinals};
+use super::own_claims::{claims_of, ephemeral_samples};
 use super::source::policy_in;
 use crate::backup::jobs::Limits;
 use crate::pod_template::with_only;
@@ -207,7 +207,7 @@ impl LookingPod {
         if !object.has_pods() {
             return Vec::new();
         }
-        let ordinals = object.as_kind().map_or(0..1, valid_ordinals);
+        let ordinals = object.as_kind().map_or(0..1, StatefulSet::valid_ordinals);
         let pod = |ordinal| {
             let mut created = object.as_workload().new_claims(ordinal);
             if ordinal == ordinals.start {

@@ -2,7 +2,6 @@
 //! them folders of their own.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
 
 use guardian_objects::{Claim, Object, PodSpec, StatefulSet, Volume, of_kind, ordinal};
 use serde_json::{Value, json};
@@ -10,18 +9,13 @@ use serde_json::{Value, json};
 use super::detach::edit_policy;
 use crate::names::copies::{LONGEST_NAME, unique_claim_name, unique_name};
 
-/// A malformed StatefulSet gets no pods, so no PVC is created for it.
-pub(super) fn valid_ordinals(set: &StatefulSet) -> Range<u32> {
-    if set.check_types_of_state().is_ok() { set.ordinals() } else { 0..0 }
-}
-
 /// The PVCs among these objects, and those that Kubernetes would create for them.
 pub(super) fn claims_of<'v>(objects: impl IntoIterator<Item = &'v Object>) -> Vec<Claim> {
     let mut claims = Vec::new();
     for object in objects {
         let set = object.as_workload();
         claims.extend(object.as_kind::<Claim>().cloned());
-        claims.extend(valid_ordinals(set).flat_map(|ordinal| set.new_claims(ordinal)));
+        claims.extend(set.valid_ordinals().flat_map(|ordinal| set.new_claims(ordinal)));
         claims.extend(ephemeral_samples(object));
     }
     claims
@@ -33,8 +27,8 @@ pub fn possible_claims<'v>(objects: impl IntoIterator<Item = &'v Object>, stored
     for object in objects {
         let set = object.as_workload();
         claims.extend(claims_of([object]));
-        if valid_ordinals(set).is_empty() {
-            claims.extend(set.new_claims(valid_ordinals(set).start));
+        if set.valid_ordinals().is_empty() {
+            claims.extend(set.new_claims(set.valid_ordinals().start));
         }
         let is_mounted = |claim: &&Claim| set.pod_spec().claims().any(|(_, mounted)| mounted == claim.name());
         claims.extend(stored.iter().filter(is_mounted).cloned());
@@ -83,7 +77,7 @@ fn new_volume_names(objects: &[Object], seed: &str) -> Names {
         volumes.extend(object.as_workload().claim_templates().iter().map(|template| template.name()));
         let ephemeral = object.spec_of_pods().volumes().iter().filter(|volume| volume.ephemeral().is_some());
         volumes.extend(ephemeral.map(Volume::name));
-        let ending = format!("-{}-{:02}", object.name(), valid_ordinals(object.as_workload()).end);
+        let ending = format!("-{}-{:02}", object.name(), object.as_workload().valid_ordinals().end);
         room = room.min(LONGEST_NAME.saturating_sub(ending.len()));
     }
     volumes.into_iter().map(|volume| (volume.to_owned(), unique_name(volume, seed, room))).collect()

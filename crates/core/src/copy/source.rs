@@ -111,11 +111,7 @@ pub struct ClusterInfo {
 impl ClusterInfo {
     /// The StorageClass with this name, or the default one if a claim names none.
     pub(super) fn class(&self, name: Option<&str>) -> Option<&StorageClass> {
-        let is_default = |class: &&StorageClass| class.annotation("storageclass.kubernetes.io/is-default-class") == Some("true");
-        match name {
-            Some(name) => named(&self.storage_classes, name),
-            None => self.storage_classes.iter().find(is_default),
-        }
+        StorageClass::choose(&self.storage_classes, name)
     }
 
     /// The StorageClasses that would keep the volumes of this object after their PVCs are deleted.

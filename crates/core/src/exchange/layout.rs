@@ -35,7 +35,7 @@ fn image(container: &Container) -> String {
 /// Describes a StatefulSet, whether it is rendered or stored.
 #[must_use]
 pub fn set_layout(set: &StatefulSet, container: &str) -> SetLayout {
-    let server = Server::of(set, container).view();
+    let server = Server::of(set, container).container();
     let variables: BTreeSet<_> =
         server.env().iter().map(|variable| (variable.name(), variable.value().unwrap_or_default())).collect();
     let settings = json!([server.command_as_written(), server.args_as_written(), variables]);
@@ -113,7 +113,7 @@ impl Exchange {
         let hook = set.pod_spec().init_containers().iter().find(|init| init.name() == names::INIT_HOOK).map(image)?;
         let mut layouts = [&self.old, &self.new].into_iter().filter_map(|side| side.layout_of(set.name()));
         let is_of_a_side = layouts.any(|layout| layout.image() == hook);
-        (is_of_a_side && hook != image(Server::of(set, container).view())).then_some(hook)
+        (is_of_a_side && hook != image(Server::of(set, container).container())).then_some(hook)
     }
 
     /// The side that has this StatefulSet with its present template. If both have it, that is the one in place.

@@ -52,7 +52,8 @@ pub fn refuse_migration(
         ));
     }
     let is_lost = |set: &&StatefulSet| {
-        exchange.new.layout_of(set.name()).is_none() && [WHEN_DELETED, WHEN_SCALED].iter().any(|when| deletes_claims(set, when))
+        exchange.new.layout_of(set.name()).is_none()
+            && [WHEN_DELETED, WHEN_SCALED].into_iter().any(|when| deletes_claims(set, when))
     };
     if let Some(set) = old.iter().find(is_lost) {
         return Err(format!(

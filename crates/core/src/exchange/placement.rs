@@ -4,8 +4,6 @@ use guardian_objects::{Amounts, Claim, NamespaceLimits, Node, PersistentVolume, 
 
 /// The resources for which pods usually wait.
 const SCARCE: [&str; 2] = ["cpu", "memory"];
-/// The annotation of the StorageClass for PVCs that name none.
-const IS_DEFAULT_CLASS: &str = "storageclass.kubernetes.io/is-default-class";
 
 /// The objects outside of the namespace that decide where a pod can run.
 #[derive(Clone, Debug, Default)]
@@ -34,10 +32,7 @@ pub struct Placement<'p> {
 impl Surroundings {
     /// The StorageClass that creates the volume of a PVC.
     pub fn class_of(&self, claim: &Claim) -> Option<&StorageClass> {
-        match claim.class() {
-            Some(name) => named(&self.classes, name),
-            None => self.classes.iter().find(|class| class.annotation(IS_DEFAULT_CLASS) == Some("true")),
-        }
+        StorageClass::choose(&self.classes, claim.class())
     }
 
     /// Whether a PVC gets its volume without a pod, and so in any zone.

@@ -58,7 +58,7 @@ impl HiddenPod {
         let set = template.set;
         let ordinal = set.first_ordinal();
         let first = names::pod(set.name(), ordinal);
-        let mut server = template.view().clone();
+        let mut server = template.container().clone();
         // Kubernetes refuses a `resizePolicy` that restarts a container in a pod that is never restarted.
         server.merge(&json!({"livenessProbe": null, "readinessProbe": null, "startupProbe": null, "resizePolicy": null}));
         for port in server.ports_mut().items() {

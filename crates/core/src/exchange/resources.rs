@@ -43,14 +43,14 @@ impl Allowance<'_> {
 
     /// The resources of each of several containers that share those of the stopped server.
     pub(super) fn share(&self, containers: u64) -> Value {
-        let mut amounts = self.limits.of_container(self.stopped.view());
+        let mut amounts = self.limits.of_container(self.stopped.container());
         amounts.0.values_mut().for_each(|amount| *amount /= containers);
         self.limits.at_least_minimum(amounts).as_resources()
     }
 
     /// The resources of a container beside the running server. It requests nothing if it may, so it fits on a full node.
     pub(super) fn small(&self) -> Value {
-        let mut amounts = self.limits.of_container(self.stopped.view());
+        let mut amounts = self.limits.of_container(self.stopped.container());
         for (resource, most) in SMALL {
             let limit = amounts.0.get(&format!("limits.{resource}")).map_or(most, |own| most.min(*own));
             let request = if self.limits.allows_lower_requests() { 0 } else { limit };

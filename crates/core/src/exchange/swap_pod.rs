@@ -38,7 +38,7 @@ impl<'a> SwapPod<'a> {
         let mut sides = vec![SideName::Old, SideName::New];
         sides.retain(|side| self.container_for(*side) == side.as_str());
         let resources = if self.beside.is_some() { self.allowance.small() } else { self.allowance.share(sides.len() as u64) };
-        let image = with_only(self.server(self.image_side).view(), &["image", "imagePullPolicy"]);
+        let image = with_only(self.server(self.image_side).container(), &["image", "imagePullPolicy"]);
         let container = |side: SideName| {
             let mut container = planned.server();
             container.merge(image.as_json());

@@ -50,13 +50,13 @@ impl<'s> Server<'s> {
         Self { set, container }
     }
 
-    pub(super) fn view(self) -> &'s Container {
+    pub(super) fn container(self) -> &'s Container {
         self.set.pod_spec().container(self.container)
     }
 
     /// Its folders, if it is a replica of a server with these: the same ones, unless its template names another data directory.
     pub fn folders_as_replica(self, of_primary: &[String]) -> Vec<String> {
-        match recognition::named_folder(self.view()) {
+        match recognition::named_folder(self.container()) {
             Some(own) if !of_primary.contains(&own) => vec![own],
             _ => of_primary.to_vec(),
         }
@@ -64,7 +64,7 @@ impl<'s> Server<'s> {
 
     /// The mounts through which it can write to PVCs, each with the name of that PVC in the pod with this ordinal.
     pub fn claim_mounts(self, ordinal: impl std::fmt::Display) -> Vec<(&'s Mount, String)> {
-        let writable = self.view().mounts().iter().filter(|mount| !mount.is_read_only());
+        let writable = self.container().mounts().iter().filter(|mount| !mount.is_read_only());
         writable.filter_map(|mount| Some((mount, self.set.claim_of(mount.volume(), &ordinal)?))).collect()
     }
 }
@@ -84,7 +84,8 @@ pub fn data_folders(server: Server<'_>, reported: &[String], choices: VolumeChoi
     };
     let mounts = server.claim_mounts(ANY_ORDINAL);
     let offered: Vec<_> = mounts.iter().filter(|(mount, _)| !is_among(choices.without, mount)).collect();
-    let paths = if reported.is_empty() { Vec::from_iter(recognition::named_folder(server.view())) } else { reported.to_vec() };
+    let paths =
+        if reported.is_empty() { Vec::from_iter(recognition::named_folder(server.container())) } else { reported.to_vec() };
     let mut found: Vec<_> = offered.iter().filter(|(mount, _)| is_among(choices.data, mount)).map(|it| (*it, "")).collect();
     for (index, path) in paths.iter().enumerate() {
         let around = mounts.iter().filter_map(|it| Some((it, path_within(path, it.0.path())?)));

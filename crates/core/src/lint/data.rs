@@ -84,7 +84,7 @@ pub(super) fn first_pod_leads(policy: &Policy, subject: Subject, objects: &Objec
 
 /// Reports PVCs that Kubernetes deletes by itself.
 fn claims_deleted(set: &Guarded<'_>) -> Option<Finding> {
-    let deletes = |when: &str| retention::deletes_claims(set.set, when);
+    let deletes = |when| retention::deletes_claims(set.set, when);
     let when = match (deletes(retention::WHEN_DELETED), deletes(retention::WHEN_SCALED)) {
         (true, true) => "whenever it is deleted or scaled in",
         (true, false) => "when it is deleted",

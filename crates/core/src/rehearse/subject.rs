@@ -90,7 +90,7 @@ impl Subject {
                 partition: Some(partition), // the webhook adds it where it is missing
                 min_ready: seconds(set.min_ready_seconds()),
                 ready: 0,
-                selector: set.selector().as_json().clone(),
+                selector: set.selector().clone(),
                 gitops: set.gitops(),
                 serves: set.pod_labels().contains_key(names::SERVING),
                 hold: set.annotation(names::HOLD).map(|why| if why.is_empty() { "no reason given" } else { why }.to_owned()),

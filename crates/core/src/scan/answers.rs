@@ -13,6 +13,7 @@ use crate::draft::{self, Objects, Wishes};
 use crate::finding::{self, DATA_NOT_ON_VOLUME, LOSES_WRITES, Line, NOT_CHECKED, NOT_PERSISTENT, Severity};
 use crate::names;
 use crate::policy::{self, Logic, Policy};
+use crate::stored_sentences::consequence_and_remedy;
 
 /// From these percentages on, a disk is reported.
 const FULL: [(u8, Severity); 2] = [(90, HIGH), (80, MEDIUM)];
@@ -128,7 +129,7 @@ impl Database {
             return;
         }
         let severity = if is_loss && self.cache { for_a_cache(line.weight()) } else { line.weight() };
-        let (consequence, remedy) = line.text.split_once(". ").unwrap_or((line.text.trim_end_matches('.'), ""));
+        let (consequence, remedy) = consequence_and_remedy(line.text);
         let is_redis = self.questions.as_ref().is_some_and(|questions| questions.is_redis);
         let more = if is_redis && [NOT_PERSISTENT, LOSES_WRITES].contains(&rule) { IN_THAT_ORDER } else { "" };
         let remedy = format!("{remedy} {more}");

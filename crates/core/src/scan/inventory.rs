@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use guardian_objects::{Object, StorageClass, Typed, named};
+use guardian_objects::{Object, StorageClass, Typed};
 use k8s_openapi::Resource;
 
 use crate::policy::Policy;
@@ -158,11 +158,7 @@ impl Inventory {
 
     /// The StorageClass with this name, or the default one.
     pub(super) fn class(&self, wanted: Option<&str>) -> Option<&StorageClass> {
-        let is_default = |class: &&StorageClass| class.annotation("storageclass.kubernetes.io/is-default-class") == Some("true");
-        match wanted {
-            Some(name) => named(&self.classes, name),
-            None => self.classes.iter().find(is_default),
-        }
+        StorageClass::choose(&self.classes, wanted)
     }
 
     pub(super) fn has_read(&self, kind: Kind, namespace: &str) -> bool {

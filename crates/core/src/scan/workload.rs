@@ -1,7 +1,5 @@
 //! A StatefulSet or a Deployment with its pods and its Services, whatever it runs.
 
-use std::ops::Range;
-
 use guardian_objects::{Container, Object, Pod, Service, StatefulSet, Texts, Typed, sends_to};
 
 use super::inventory::{Inventory, Kind, as_built_in};
@@ -81,19 +79,14 @@ impl<'a> Workload<'a> {
     }
 }
 
-/// The API server refuses a manifest with a wrong type, so that gets no pods.
-fn ordinals_of(set: &StatefulSet) -> Range<u32> {
-    if set.check_types_of_state().is_ok() { set.ordinals() } else { 0..0 }
-}
-
 /// The number of pods that a StatefulSet or a Deployment should have.
 pub(super) fn replicas_of(set: &StatefulSet) -> u32 {
-    let ordinals = ordinals_of(set);
+    let ordinals = set.valid_ordinals();
     ordinals.end - ordinals.start
 }
 
 /// The names of the pods of a StatefulSet. Those of a Deployment have no fixed names.
 pub(super) fn pod_names(set: &StatefulSet) -> impl Iterator<Item = String> {
     let most = if Kind::DEPLOYMENT.is(set) { 0 } else { MOST_PODS };
-    ordinals_of(set).take(most).map(|ordinal| names::pod(set.name(), ordinal))
+    set.valid_ordinals().take(most).map(|ordinal| names::pod(set.name(), ordinal))
 }

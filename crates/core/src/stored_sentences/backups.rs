@@ -10,7 +10,7 @@ const SHARED_BEGINNING: usize = 40;
 
 /// Whether the reason for a gap in an archive, or for the failure of an exchange, is a damaged repository.
 #[must_use]
-pub fn tells_of_damage(reason: &str) -> bool {
+pub fn names_damage(reason: &str) -> bool {
     reason.contains(DAMAGE)
 }
 

@@ -24,3 +24,8 @@ pub(crate) fn result_of_run(message: &str) -> &str {
 pub(crate) fn result_after<'m>(cause: &str, message: &'m str) -> &'m str {
     message.strip_prefix(&format!("{cause}: ")).unwrap_or(message)
 }
+
+/// What waits, if the explanation of a hold goes on after a colon with words that change during the wait.
+pub(crate) fn before_changing_words(explanation: &str) -> &str {
+    explanation.split_once(": ").map_or(explanation, |(subject, _)| subject)
+}

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use guardian_hook::protocol::{Outcome, Refusal, RunResult};
+use guardian_objects::LabelSelector;
 use jiff::{SignedDuration, Timestamp};
-use serde_json::Value;
 
 use super::around::{Budget, Service};
 use super::disk::{Disk, Mount, Mounts};
@@ -165,7 +165,7 @@ pub struct Set {
     /// How many of its pods are ready: `status.readyReplicas`. Those that are older than the guardian are known only by this.
     pub ready: usize,
     /// `spec.selector`.
-    pub selector: Value,
+    pub selector: LabelSelector,
     /// Whether its template has the label `stateful-guardian.io/serving`.
     pub serves: bool,
     /// The reason given by the annotation `stateful-guardian.io/hold` of the set, else of the namespace.

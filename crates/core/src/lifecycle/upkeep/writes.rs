@@ -8,10 +8,9 @@ use crate::lifecycle::observed::{Pod, ScaleIn, WriteReport, WriteResult};
 use crate::policy::{Policy, Poll};
 use crate::reason::Hold;
 use crate::recognition::Database;
+use crate::stored_sentences::says_login_was_refused;
 
 const NAME: &str = "writes";
-/// The words by which any write check can say that its login was refused.
-const LOGIN_ERROR: &str = "cannot log in";
 
 /// A switchover or a restart interrupts writes for less than this.
 const SHORTEST_OUTAGE: SignedDuration = SignedDuration::from_secs(15);
@@ -62,7 +61,7 @@ fn has_primary_elsewhere(view: &View<'_>) -> bool {
 /// Whether the server runs, and has only refused the check's own login. That says nothing about the application's.
 fn is_about_login(policy: &Policy, why: &str) -> bool {
     let database = policy.engine().and_then(|(engine, _)| Database::of_engine(engine));
-    why.contains(LOGIN_ERROR) || database.is_some_and(|database| database.has_refused_login(why))
+    says_login_was_refused(why) || database.is_some_and(|database| database.has_refused_login(why))
 }
 
 /// Whether the write check has failed in a pod, and succeeds in none.
