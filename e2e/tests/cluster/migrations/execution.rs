@@ -48,7 +48,13 @@ pub(crate) async fn with_release(ns: &Namespace, set: &str, target: SideName, co
         until_exchange(ns, set, target, Stage::Awaiting).await?;
         run(ns, release).await?.ok()
     };
-    Ok(tokio::try_join!(async { run(ns, command).await?.ok() }, apply)?.0)
+    let carry_out = async {
+        let done = run(ns, command).await?;
+        // A rehearsal names its obstacles in the standard output.
+        let report = done.stdout.clone();
+        done.ok().map_err(|failure| failure.during(report))
+    };
+    Ok(tokio::try_join!(carry_out, apply)?.0)
 }
 
 /// Runs a command of the guardian, and kills it as soon as the ledger shows a stage, or the command has passed that.
@@ -60,6 +66,17 @@ async fn killed_at(ns: &Namespace, command: &str, stages: &str) -> Outcome {
         .await?
         .ok()
         .map(drop)
+}
+
+/// Waits until the pods are ready, and `rejoin` has ended in each of them. A migration refuses to begin before that.
+async fn until_at_rest(ns: &Namespace, set: &str) -> Outcome {
+    let settled = patiently(async || ns.settled(set).await).await?;
+    let pods = settled.status.map_or(0, |status| usize::try_from(status.replicas).unwrap_or_default());
+    let has_rejoined = |ledger: &guardian_core::ledger::Ledger| {
+        let state = &ledger.state;
+        if state.answered.len() == pods && state.episodes.is_empty() { Ok(()) } else { Err(format!("{:?}", state.episodes)) }
+    };
+    patiently(async || ns.until_ledger(set, "every pod has rejoined", has_rejoined).await).await.map(drop)
 }
 
 pub(crate) fn migrate(set: &str, change: &str) -> String {
@@ -125,12 +142,14 @@ async fn a_new_version_with_another_locale_and_password_gets_every_write_and_can
 async fn a_primary_with_read_replicas_moves_to_another_chart_with_another_name_and_group() -> Outcome {
     namespace::enabled_within("move", WITHIN, async |ns| {
         install(ns, TWO_SETS).await?;
-        patiently(async || ns.settled("db-primary").await.and(ns.settled("db-read").await)).await?;
+        until_at_rest(ns, "db-primary").await?;
+        until_at_rest(ns, "db-read").await?;
         writer::start(ns, "db-primary,pg-primary", "postgres").await?;
         // Only `nss_wrapper` would let initdb run as a user that the image does not know, so the group changes instead.
         let release = format!(r"<(sed 's/db-/pg-/g; s/\bdb\b/pg/g; s/postgres:15/postgres:17/; s/change-me-too/another/; s/Group: 999/Group: 1001/g' {TWO_SETS})");
         let command = migrate("db-primary", &format!("-f {release}"));
-        assert!(run(ns, &command).await?.stderr.contains("no policy would guard"));
+        let unguarded = run(ns, &command).await?;
+        assert!(unguarded.stderr.contains("no policy would guard"), "{unguarded:?}");
         run(ns, &format!("guardian new -f {release} | kubectl -n shop apply -f -")).await?.ok()?;
 
         let flags = format!("--secret {}/restic --backup-at '1 2 29 2 *' --time-zone Europe/Berlin --memory 300Mi --no-proof", ns.name);
@@ -192,7 +211,7 @@ async fn the_replicas_of_the_full_policy_follow_the_new_version_and_the_old_one_
 async fn mariadb_moves_to_another_name_and_its_replica_follows() -> Outcome {
     namespace::enabled_within("execute-mariadb", WITHIN, async |ns| {
         install(ns, MARIADB).await?;
-        patiently(async || ns.settled("mariadb").await).await?;
+        until_at_rest(ns, "mariadb").await?;
         let ask = async |pod: &str, query: &str| {
             ns.kubectl.exec(pod, &["sh", "-c", r#"MYSQL_PWD=$(cat /secrets/root-password) mariadb --user=root -Ne "$0""#, query]).await
         };
