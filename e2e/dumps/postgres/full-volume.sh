@@ -225,6 +225,37 @@ brake_ends_with_its_cause() {
   umount --lazy ended.volume
 }
 
+# With either kind of error, the server applies nothing of a reload.
+brake_ends_after_an_error_in_the_settings() {
+  local mistake settings=typo.volume/pg/postgresql.conf
+  with_reserve typo
+  for mistake in 'log_min_duraton_statement = 500' "work_mem = '5MB"; do
+    fill_until_braked typo
+    echo "$mistake" >> $settings
+    rm typo.volume/filler
+    prints "^released: .* error in line $(wc -l < $settings) of /data/pg/postgresql.conf" reserve typo
+    prints '^released: .* error' reserve typo GUARDIAN_REMOVE_RESERVE=true
+    sed -i '$d' $settings
+    writes_return typo
+  done
+  stop_small typo
+}
+
+names_a_failing_archive_at_once_under_the_brake() {
+  with_reserve unarchived -c archive_mode=on
+  sql unarchived -c "alter system set archive_command = 'false'" -c 'select pg_reload_conf()' > /dev/null
+  switch_segments unarchived 4
+  eventually answers_true unarchived 'select failed_count > 0 from pg_stat_archiver'
+  never_prints archive-fails inspect unarchived
+  fill_until_braked unarchived
+  prints archive-fails inspect unarchived
+  sql unarchived -c "alter system set archive_command = 'true'"
+  sql unarchived -c "$(remedy unarchived archive-fails)" > /dev/null
+  eventually answers_true unarchived "select count(*) = 0 from pg_ls_archive_statusdir() where name like '%.ready'"
+  writes_return unarchived
+  stop_small unarchived
+}
+
 takes_over_a_released_brake() {
   on_small_volume stuck
   hook stuck postgres-basic@4 check-data.sh init

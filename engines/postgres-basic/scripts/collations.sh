@@ -1,11 +1,14 @@
 # shellcheck shell=sh
 # Finds the databases whose indexes were sorted by another version of the C library or of ICU. It needs client.sh.
-IS_CHANGED='collversion is distinct from pg_collation_actual_version(oid)'
-# PostgreSQL 13 and 14 record no version for a database, but initdb has recorded one for the collation of the same name.
-OLD_LOCALES="from pg_collation where collprovider = 'c' and collversion is not null and $IS_CHANGED"
-INDEXED_COLLATIONS="from pg_collation where collprovider <> 'd' and collversion is not null
-  and case when oid in (select unnest(indcollation::oid[]) from pg_index) then $IS_CHANGED end"
-DATABASES="select datname from pg_database where datallowconn and datconnlimit <> -2 and datname !~ '[[:cntrl:]]'"
+define_collations() {
+  IS_CHANGED='collversion is distinct from pg_collation_actual_version(oid)'
+  # PostgreSQL 13 and 14 record no version for a database, but initdb has recorded one for the collation of the same name.
+  OLD_LOCALES="from pg_collation where collprovider = 'c' and collversion is not null and $IS_CHANGED"
+  INDEXED_COLLATIONS="from pg_collation where collprovider <> 'd' and collversion is not null
+    and case when oid in (select unnest(indcollation::oid[]) from pg_index) then $IS_CHANGED end"
+  DATABASES="select datname from pg_database where datallowconn and datconnlimit <> -2 and datname !~ '[[:cntrl:]]'"
+}
+define_collations
 
 # sql_in DATABASE QUERY
 sql_in() (export PGDATABASE="$1"; ask_server "$2")

@@ -37,6 +37,10 @@ report_missed_volume "$data_directory"
 [ -z "${GUARDIAN_VOLUMES:-}" ] || report_linked_folders "$data_directory"
 report_client_logins | awk '!/^ok:/'
 if $can_query; then
-  report_shortages | keep_lasting
+  shortages=$(report_shortages)
+  due=$(printf '%s\n' "$shortages" | keep_lasting)
+  # The owner of a read-only server has to learn the cause at once.
+  if is_braked; then due=$shortages; fi
+  [ -z "$due" ] || printf '%s\n' "$due"
   report_collations
 fi

@@ -36,11 +36,18 @@ finish() {
   exit 0
 }
 
-finish_without_brake() {
+# The server applies nothing of a reload while its settings have an error. The mark then stays, so that each check reloads it again.
+lift_brake() {
   end_brake || fail "$auto_conf could not be changed. Check that its volume has free space"
+  if $was_braked; then has_changed=true; fi
   reload
-  finish "$1"
+  $was_braked && [ -n "$(sql_quietly 'show stateful_guardian.read_only' 2> /dev/null)" ] || return 0
+  touch "$reserve/brake"
+  where=$(sql_quietly "select format(' in line %s of %s', sourceline, sourcefile) from pg_file_settings where error !~ 'applied' limit 1" 2> /dev/null) || true
+  finish "released: PostgreSQL stays read-only, because its settings have an error$where. Correct that, and writes return."
 }
+
+finish_without_brake() { lift_brake; finish "$1"; }
 
 # A standby gets the folder also without room, because it may become the primary of a full volume.
 create_folder() {
@@ -108,11 +115,14 @@ has_changed=false was_braked=false
 { read -r prepared < /guardian/reserve-folder; } 2> /dev/null || prepared=''
 if find_server; then folder=$data_directory; else folder=${prepared:-${PGDATA:-}}; fi
 measure_room "$folder" || exit 0
-if [ -n "${GUARDIAN_REMOVE_RESERVE:-}" ]; then
-  rm -rf "$reserve"
-  finish_without_brake 'none: it is turned off'
-fi
 if [ -e "$reserve/brake" ]; then was_braked=true; fi
+if [ -n "${GUARDIAN_REMOVE_RESERVE:-}" ]; then
+  release first
+  release second
+  lift_brake
+  rm -rf "$reserve"
+  finish 'none: it is turned off'
+fi
 
 if ! is_ready; then
   [ -d "$reserve" ] || exit 0
