@@ -20,6 +20,7 @@ const REDIRECTED: &[&str] = &[
 ];
 
 /// Harmless devices, and words that only look like paths. `/cut-off` is a host name in PostgreSQL's `primary_conninfo`.
+/// The next four are patterns for the entries of its data directory.
 /// `/p` ends a command of sed. The drills name `/api` in a request to RabbitMQ, and the last three are znodes of ZooKeeper.
 const UNCHANGED: &[&str] = &[
     "/dev/fd/2",
@@ -30,6 +31,10 @@ const UNCHANGED: &[&str] = &[
     "/dev/urandom",
     "/dev/zero",
     "/cut-off",
+    "/base",
+    "/global",
+    "/pg_*",
+    "/pg_log",
     "/p",
     "/api",
     "/drill-$GUARDIAN_NUMBER",
