@@ -17,7 +17,7 @@ pub(super) struct OwnFailures(Mutex<Reported>);
 
 #[derive(Default)]
 struct Reported {
-    /// Those that may not be in the ledger yet.
+    /// The records that may not be in the ledger yet.
     fresh: BTreeMap<SetKey, Vec<Record>>,
     /// The runs of the others.
     recorded: BTreeSet<String>,
@@ -43,7 +43,7 @@ impl OwnFailures {
         self.0.lock().fresh.remove(set);
     }
 
-    /// Those of a StatefulSet that may not be in its ledger yet.
+    /// The records of a StatefulSet that may not be in its ledger yet.
     pub(super) fn fresh(&self, set: &SetKey) -> Vec<Record> {
         self.0.lock().fresh.get(set).cloned().unwrap_or_default()
     }

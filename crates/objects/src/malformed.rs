@@ -98,7 +98,7 @@ impl PodSpec {
         is_given(self.as_json().get("hostNetwork"))
     }
 
-    /// Those of `hostPID` and `hostIPC` that have another value than their default.
+    /// The names of the fields `hostPID` and `hostIPC`, if their values differ from the default.
     pub fn host_process_fields(&self) -> impl Iterator<Item = &'static str> {
         ["hostPID", "hostIPC"].into_iter().filter(|key| is_given(self.as_json().get(key)))
     }
@@ -168,7 +168,7 @@ impl StatefulSet {
         self.check_type::<u64>(&["/status/observedGeneration", "/metadata/generation"])
     }
 
-    /// The same for its labels and annotations, and the fields that say how its pods are replaced and reached.
+    /// Checks the types of its labels and annotations, and of the fields that say how its pods are replaced and reached.
     ///
     /// # Errors
     /// If one of them has the wrong type.
