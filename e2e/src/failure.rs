@@ -34,7 +34,7 @@ pub enum Failure {
     #[error("cannot run {0}: {1}")]
     Run(String, std::io::Error),
     /// A program failed.
-    #[error("{command} ended with {status}: {stderr}")]
+    #[error("{command} ended with {status}: {stderr}{stdout}")]
     Command {
         /// The command line.
         command: String,
@@ -42,6 +42,8 @@ pub enum Failure {
         status: String,
         /// Its standard error.
         stderr: String,
+        /// The last lines of its standard output, each after a line break.
+        stdout: String,
     },
     /// Something is not as the test requires.
     #[error("{0}")]
@@ -113,8 +115,12 @@ mod tests {
     #[test]
     fn only_timeouts_are_marked_for_a_retry() {
         let late = || Failure::NotInTime { what: "ready".to_owned(), within: Duration::ZERO, last: String::new() };
-        let command =
-            |stderr: &str| Failure::Command { command: String::new(), status: String::new(), stderr: stderr.to_owned() };
+        let command = |stderr: &str| Failure::Command {
+            command: String::new(),
+            status: String::new(),
+            stderr: stderr.to_owned(),
+            stdout: String::new(),
+        };
         let is_marked = |failure: Failure| format!("{failure:?}").starts_with("TIMEOUT: ");
         assert!(is_marked(late()) && is_marked(late().during("after a crash".to_owned())));
         assert!(is_marked(command("error: timed out waiting for the condition")) && !is_marked(command("error: forbidden")));

@@ -39,7 +39,10 @@ impl Done {
             return Ok(self);
         }
         let status = self.code.map_or("a signal".to_owned(), |code| format!("exit code {code}"));
-        Err(Failure::Command { command: self.command, status, stderr: self.stderr.trim().to_owned() })
+        // Some commands, such as a rehearsal, name their obstacles at the end of the standard output.
+        let lines: Vec<&str> = self.stdout.lines().collect();
+        let stdout = lines.rchunks(20).next().unwrap_or_default().iter().flat_map(|line| ["\n", line]).collect();
+        Err(Failure::Command { command: self.command, status, stderr: self.stderr.trim().to_owned(), stdout })
     }
 
     /// Its standard output as JSON.

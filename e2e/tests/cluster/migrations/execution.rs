@@ -48,12 +48,7 @@ pub(crate) async fn with_release(ns: &Namespace, set: &str, target: SideName, co
         until_exchange(ns, set, target, Stage::Awaiting).await?;
         run(ns, release).await?.ok()
     };
-    let carry_out = async {
-        let done = run(ns, command).await?;
-        // A rehearsal names its obstacles in the standard output.
-        let report = done.stdout.clone();
-        done.ok().map_err(|failure| failure.during(report))
-    };
+    let carry_out = async { run(ns, command).await?.ok() };
     Ok(tokio::try_join!(carry_out, apply)?.0)
 }
 
