@@ -1,9 +1,7 @@
 # shellcheck shell=sh
 # shellcheck disable=SC2034,SC2154 # find_setting sets `value` and `name`, and the including scripts read the variables of an account.
-# Finds the accounts whose passwords this pod has, and logs in as a client does. It needs setting.sh.
+# Finds the accounts whose passwords this pod has, and logs in as a client does. It needs setting.sh, and client.sh for Immich's variables.
 . ../../shared/address.sh
-
-. ./immich.sh
 
 # client.sh replaces these variables, so it is included later.
 given_user=${PGUSER:-} given_password=${PGPASSWORD:-}

@@ -6,8 +6,6 @@
 
 . ../../postgres/scripts/psql.sh
 
-. ./immich.sh
-
 # Sets `user` and `password` to the superuser of Patroni or the image. Some images name it apart from the application's user.
 find_superuser() {
   user=postgres
@@ -44,6 +42,8 @@ use_first_login() {
   # It has the time at which the server refused all logins of the hooks, until it accepts one again.
   REFUSAL_FILE=/guardian/login-refused
 
+  # Immich's image also takes its superuser from DB_USERNAME and DB_PASSWORD. In other images, these variables belong to an application.
+  if command -v immich-docker-entrypoint.sh > /dev/null; then is_immich=yes; fi
   find_superuser
   # If only one of PGUSER and PGPASSWORD is set, it may be that of the application's user.
   if [ -n "${PGUSER:-}" ]; then

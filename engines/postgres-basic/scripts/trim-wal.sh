@@ -61,15 +61,23 @@ find_needed_wal() {
   needed_mib=$1 inactive_slots=$3
 }
 
+# A checkpoint stops the server if it finds no free block. So this watches for a second how fast files other than WAL are growing.
+free_space_will_last() {
+  measure_room "$folder" || return 1
+  _earlier=$((free_mib + live_mib + ready_mib))
+  sleep 1
+  measure_room "$folder" && [ "$free_mib" -gt 0 ] && [ "$free_mib" -gt $((10 * (_earlier - free_mib - live_mib - ready_mib))) ]
+}
+
 # An idle session can keep a deleted segment open, so that its blocks are not freed. One is shed only if that loss would cause no brake.
 trim_wal() {
   for _ in 1 2 3; do
     [ "$blocks_mib" -lt $((4 * segment_mib + 2)) ] && [ "$free_mib" -gt 0 ] && find_needed_wal || return 0
     if [ "$live_mib" -ge $((needed_mib + 2 * segment_mib)) ]; then
-      run_checkpoint || return 0
+      free_space_will_last && run_checkpoint || return 0
     else
       [ $((blocks_mib + ready_mib)) -ge $((5 * segment_mib + 2)) ] && [ "$live_mib" -gt "$needed_mib" ] && [ "$inactive_slots" = 0 ] &&
-        shed_segment || return 0
+        free_space_will_last && shed_segment || return 0
     fi
   done
 }

@@ -6,34 +6,7 @@ set -eu
 . ./client.sh
 . ./replication.sh
 . ./clients.sh
-
-timeline_of() { timeout 2 psql -h "$1" -XAtqc "$TIMELINE" 2> /dev/null || echo 0; }
-
-# Prints the timeline of the newest primary among the ready peers, or 0.
-newest_timeline() { { echo 0; for peer in $GUARDIAN_READY_PEERS; do timeline_of "$peer" & done; } | sort -n | tail -n 1; }
-
-# Waits until the Service leads to the newest primary, and sets `timeline`. A standby that followed a former primary would let that
-# one acknowledge writes. The wait is short, because a failover cannot ask this pod meanwhile.
-wait_for_primary() {
-  end=$(($(date +%s) + 8))
-  while
-    newest=$(newest_timeline) timeline=$(timeline_of "$PRIMARY_SERVICE")
-    [ "$timeline" = 0 ] || [ "$timeline" -lt "$newest" ]
-  do
-    [ "$(date +%s)" -lt $end ] || fail_without_primary
-    sleep 0.2
-  done
-}
-
-fail_without_primary() {
-  [ "$newest" = 0 ] || fail "This standby does not stream, because the Service $PRIMARY_SERVICE does not lead to the primary"
-  # It connects by itself when the primary is back.
-  follow_here "$PRIMARY_SERVICE"
-  case $(sql_on "$PRIMARY_SERVICE" 'select 1' 2>&1) in
-  *"password authentication failed"*) fail "This standby does not stream, because the primary rejects its password. A new pod gets the current password from the Secret";;
-  *) fail "This standby does not stream, because no primary answers at $PRIMARY_SERVICE";;
-  esac
-}
+. ./service.sh
 
 # Any change of primary_conninfo restarts the WAL receiver, even a further space.
 reconnect() {
@@ -47,7 +20,7 @@ has_streamed_up_to() {
 
 rejoin_as_standby() {
   wait_for_primary
-  goal=$(sql_on "$PRIMARY_SERVICE" 'select pg_current_wal_flush_lsn()')
+  goal=$(ask_primary 'select pg_current_wal_flush_lsn()')
   has_streamed_up_to 0/0 || reconnect
   before='' progressed=$(date +%s) reconnected=$progressed
   until has_streamed_up_to "$goal"; do

@@ -8,7 +8,10 @@ use super::{data, script};
 fn rejoin() -> Script {
     let psql = r#"
         if [ "$1 $2" = "-h postgres-primary" ] && [ -n "${PRIMARY_SAYS:-}" ]; then echo "$PRIMARY_SAYS" >&2; exit 2; fi
+        if [ "$1" = -h ]; then login=${LOGIN_TO_PRIMARY_TAKES:-0}; else login=${OWN_LOGIN_TAKES:-0}; fi
+        if [ "$login" -gt "$PGCONNECT_TIMEOUT" ]; then echo 'timeout expired' >&2; exit 2; fi
         case ${IS_REDIRECTED:-}$* in
+          *last_msg_receipt_time*) if [ -n "${NO_WAL_ARRIVES:-}" ]; then echo 3; else echo 15; fi; exit;;
           yes*'set primary_conninfo'*) touch "$PGDATA/follows";;
           yes*pg_stat_wal_receiver*) if [ -e "$PGDATA/follows" ] || ! after 1 redirected || after 20 gives-up; then echo 1; fi; exit 0;;
           yes*receive_lsn*) date +%s; exit;;
@@ -60,6 +63,15 @@ fn paused_replay_is_resumed_only_if_the_standby_cannot_stream() {
 fn without_a_primary_the_hook_fails_with_the_reason_and_the_standby_follows_the_service() {
     rejoin().env("PRIMARY_SAYS", "Connection refused").run().fails().says("no primary answers").calls(FOLLOWS);
     rejoin().env("PRIMARY_SAYS", "FATAL: password authentication failed").run().fails().says("rejects its password");
+}
+
+#[test]
+fn a_slow_login_is_no_failure_while_wal_arrives() {
+    rejoin().env("OWN_LOGIN_TAKES", "10").run().succeeds();
+    rejoin().env("OWN_LOGIN_TAKES", "10").env("IN_RECOVERY", "f").run().succeeds();
+    let slow_primary = rejoin().env("LOGIN_TO_PRIMARY_TAKES", "10");
+    slow_primary.run().succeeds().never_calls("set primary_conninfo");
+    slow_primary.env("NO_WAL_ARRIVES", "yes").run().fails().says("no primary answers");
 }
 
 #[test]
