@@ -32,6 +32,30 @@ describes_itself() {
   [ "$(objects_of restored | comm -13 - objects | cut -f 3 | xargs)" = 'setting grant index' ] || die "the inventory does not show what is missing"
 }
 
+# A server that is process 1 takes the failure of an adopted process for a crash. The stand-in for sed delays the first of two concurrent
+# sessions before it connects, as a busy node does, and notes whether it has lost an ancestor meanwhile.
+leaves_no_process_behind_if_one_is_slow() {
+  mkdir -p image/slow
+  cat > image/slow/sed << 'SCRIPT'
+#!/bin/sh
+if [ "$1" = 's/../%&/g' ] && mkdir /tmp/slow 2> /dev/null; then
+  sleep 0.2
+  ancestor=$$
+  while [ $ancestor -gt 1 ]; do read -r _ _ _ ancestor _ < /proc/$ancestor/stat; done
+  [ $ancestor = 0 ] || touch /tmp/adopted
+  rmdir /tmp/slow
+fi
+exec /bin/sed "$@"
+SCRIPT
+  chmod 755 image/slow/sed
+  initialize busy new-secret
+  task busy dump > small
+  task_with "PATH=/slow:$programs:/bin"$'\nGUARDIAN_REPLACE=true' busy load < small
+  eventually in_pod busy test ! -e /tmp/slow
+  in_pod busy test ! -e /tmp/adopted || die 'the load has left a process behind'
+  stop_pod busy
+}
+
 # The application is a superuser, connects again at once, and runs its migrations. The hooks keep asking the database postgres.
 replaces_while_in_use() {
   local database clients=()
@@ -304,6 +328,7 @@ finds_damage() {
 
 more_checks() {
   run_checks keeps_new_passwords describes_itself replaces_while_in_use refuses_what_is_not_empty keeps_a_late_write restores_one_database \
+    leaves_no_process_behind_if_one_is_slow \
     leaves_a_usable_server_after_a_failure recovers_from_a_killed_load loads_with_another_superuser works_with_the_released_script \
     names_what_it_leaves_out dumps_in_a_standby finds_damage \
     tells_each_change_by_its_digest describes_its_server quotes_every_name loads_with_an_older_psql keeps_the_data_if_another_version_fails \

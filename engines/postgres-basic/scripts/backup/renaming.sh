@@ -47,9 +47,11 @@ unlock_placeholder() { query_in "$1" "set session_replication_role = replica; dr
 # sessions, and waits 5 s for the others to end, which a second session sees to.
 exchange() {
   names="\\set name $(quoted "$1") \\set aside $(quoted "$2") \\set successor $(quoted "$3")"
+  # The process that is killed below must have no children. A server that is process 1 would adopt them, and take their death for a crash.
+  uri=$(uri_of "$home")
   printf '%s\n' "$names" "select coalesce(array_agg(oid || datname), '{}') as doomed from pg_database where datname in (:'name', :'successor') \\gset" \
     "select pg_terminate_backend(pid) from pg_stat_activity where datid || datname = any (:'doomed') \\watch 0.05" |
-    psql -XAtqw -d "$(uri_of "$home")" > /dev/null 2>&1 &
+    psql -XAtqw -d "$uri" > /dev/null 2>&1 &
   terminator=$!
   for _ in 1 2 3; do
     failure=$(query "$names
@@ -59,8 +61,8 @@ exchange() {
       select format('alter database %I rename to %I', datname, :'name') from pg_database where datname = :'successor' \\gexec
       commit" 2>&1) && break
   done
-  kill "$terminator" 2> /dev/null || true
-  wait "$terminator" 2> /dev/null || true
+  # A shell that has just been forked would still catch SIGTERM.
+  { kill -9 "$terminator" || true; wait; } 2> /dev/null
   [ -z "$failure" ] || { printf '%s\n' "$failure" >&2; return 1; }
 }
 
