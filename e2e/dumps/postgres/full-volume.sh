@@ -177,26 +177,23 @@ serves_readers_after_a_restart_on_a_volume_full_of_logs() {
 
 # Without the guardian, the server would run until its next timed checkpoint.
 starts_no_checkpoint_while_a_log_file_takes_each_free_block() {
-  local checkpoint='select checkpoint_lsn from pg_control_checkpoint()' bytes pod before flood
-  for bytes in 20M 200K; do
-    pod=flooded-$bytes
-    with_reserve $pod
-    switch_segments $pod 4
-    accepts_writes $pod
-    before=$(sql $pod -c "$checkpoint")
-    fill_volume $pod 10
-    while head -c $bytes /dev/zero >> $pod.volume/server.log || true; do sleep 0.01; done 2> /dev/null &
-    flood=$!
-    # The flood can also take the block that the read-only mode needs.
-    for _ in 1 2 3; do reserve $pod > /dev/null || true; done
-    kill $flood
-    wait $flood || true
-    never_prints PANIC cat $pod.log
-    prints "^$before\$" sql $pod -c "$checkpoint"
-    rm $pod.volume/server.log
-    writes_return $pod
-    stop_small $pod
-  done
+  local checkpoint='select checkpoint_lsn from pg_control_checkpoint()' before flood
+  with_reserve flooded
+  switch_segments flooded 4
+  accepts_writes flooded
+  before=$(sql flooded -c "$checkpoint")
+  fill_volume flooded 10
+  while :; do printf '%1000000s' '' >> flooded.volume/server.log || true; done 2> /dev/null &
+  flood=$!
+  # The flood can also take the block that the read-only mode needs.
+  for _ in 1 2 3; do reserve flooded > /dev/null || true; done 2> /dev/null
+  kill $flood
+  wait $flood || true
+  never_prints PANIC cat flooded.log
+  prints "^$before\$" sql flooded -c "$checkpoint"
+  rm flooded.volume/server.log
+  writes_return flooded
+  stop_small flooded
 }
 
 pauses_a_subscription_under_the_brake() {

@@ -61,12 +61,11 @@ find_needed_wal() {
   needed_mib=$1 inactive_slots=$3
 }
 
-# A checkpoint stops the server if it finds no free block. So this watches for a second how fast files other than WAL are growing.
+# A checkpoint stops the server if it finds no free block. This measures again, and fails if files other than WAL have grown fast since the
+# last measurement. It does not wait, because they would take the block that the read-only mode needs.
 free_space_will_last() {
-  measure_room "$folder" || return 1
   _earlier=$((free_mib + live_mib + ready_mib))
-  sleep 1
-  measure_room "$folder" && [ "$free_mib" -gt 0 ] && [ "$free_mib" -gt $((10 * (_earlier - free_mib - live_mib - ready_mib))) ]
+  measure_room "$folder" && [ "$free_mib" -gt 0 ] && [ "$free_mib" -gt $((20 * (_earlier - free_mib - live_mib - ready_mib))) ]
 }
 
 # An idle session can keep a deleted segment open, so that its blocks are not freed. One is shed only if that loss would cause no brake.

@@ -1,4 +1,4 @@
-# shellcheck shell=sh
+# shellcheck shell=sh disable=SC2153 # psql.sh sets TIMELINE.
 # How `rejoin` reaches its own server, and the primary behind the Service.
 
 # A busy server is slow to accept a login. A new pod would not change that, so it must not fail the hook.
