@@ -2,7 +2,8 @@
 # How `rejoin` reaches its own server, and the primary behind the Service.
 
 # A busy server is slow to accept a login. A new pod would not change that, so it must not fail the hook.
-sql() { PGCONNECT_TIMEOUT=30 psql -XAtqc "$1"; }
+# Other servers are asked through `timeout`, which does not call this function.
+psql() { PGCONNECT_TIMEOUT=30 command psql "$@"; }
 
 # ask_primary QUERY is patient as long as WAL arrives, because the primary is not lost then.
 ask_primary() (
