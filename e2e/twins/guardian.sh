@@ -17,7 +17,11 @@ run_init() {
 # replace_pod POD MODE
 replace_pod() {
   stop_container "$@"
-  if is_guarded "$1"; then run_init "$1" || return; fi
+  if is_guarded "$1"; then
+    touch "$1.initializes"
+    run_init "$1" || return
+    rm "$1.initializes"
+  fi
   start_container "$1"
 }
 
@@ -42,6 +46,8 @@ controller_recreates() {
 
 # Does what happens without a person after a crash, and fails if the server stays down.
 revive() {
+  # The kubelet repeats an init container that has failed.
+  if [ -e "$1.initializes" ]; then replace_pod "$1" immediate || [ ! -e "$1.initializes" ] || return 1; fi
   await_server "$1" && return
   if has_process "$1" && is_guarded "$1"; then
     check_pod "$1"

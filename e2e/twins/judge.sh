@@ -7,7 +7,7 @@
 #   the twin has WAL that a standby or an archive needs       the guarded server has it, too
 #   the twin cannot start, and the guarded one had a reserve  its owner can connect, and make room
 declare -A needed_segment
-acknowledged=0 has_paid=false has_held_reserve=false
+step=none acknowledged=0 has_paid=false has_held_reserve=false
 
 conclude() {
   if [[ $1 != worse* ]] && is_up guarded && [ "$(as_owner guarded 'select count(distinct id) from orders where id > 0')" -lt $acknowledged ]; then
@@ -51,7 +51,8 @@ judge_wal() {
   for reader in archive standby; do
     if ! has_needed_segment twin $reader || has_needed_segment guarded $reader; then continue; fi
     # A crash recovery ends with a checkpoint, and so does giving up the guardian's own WAL. The twin's timer could have done the same.
-    if (($(panics guarded) > 0)) || [[ $(findings) = *wal-not-kept* ]]; then as_owner twin checkpoint || true; fi
+    # After a restart, the twin still has its last segment only if its archiver was slower than the checkpoint of the shutdown.
+    if (($(panics guarded) > 0)) || [[ $step = restart || $(findings) = *wal-not-kept* ]]; then as_owner twin checkpoint || true; fi
     ! has_needed_segment twin $reader || conclude "worse: only the twin has the WAL that the $reader needs"
   done
   kept=$(as_owner guarded "select setting from pg_settings where name = 'wal_keep_size'") || return 0

@@ -35,8 +35,11 @@ create_volume() {
 }
 
 create_pod() {
+  local ordinal=0
+  [[ $1 != *-standby ]] || ordinal=1
   new_pod "$1" "PATH=/usr/lib/postgresql/$version/bin:/bin" PGDATA=/data/pg PGHOST=/tmp PGUSER=postgres PGPASSWORD=unused \
-    "PRIMARY_SERVICE=${address_of[${1%-standby}]}" GUARDIAN_{PEERS,READY_PEERS,OLD_IP,PRIMARY}= GUARDIAN_DATA=member GUARDIAN_CLUSTER=exists
+    "PRIMARY_SERVICE=${address_of[${1%-standby}]}" GUARDIAN_{PEERS,READY_PEERS,OLD_IP,PRIMARY}= GUARDIAN_DATA=member GUARDIAN_CLUSTER=exists \
+    GUARDIAN_ORDINAL=$ordinal
 }
 
 has_process() { [ -e "$1.runs" ]; }

@@ -196,6 +196,41 @@ starts_no_checkpoint_while_a_log_file_takes_each_free_block() {
   stop_small flooded
 }
 
+# A login, TRUNCATE and a checkpoint each need a free block. The slot keeps the guardian from turning the recycled segments into blocks.
+leaves_blocks_for_the_remedy_after_a_writer_has_taken_the_last() {
+  with_reserve drained
+  sql drained -d shop -c "create unlogged table uploads as select repeat('x', 1000) from generate_series(1, 60000)"
+  switch_segments drained 4
+  hold_wal drained
+  for _ in 1 2 3 4 5; do
+    fill_volume drained 0
+    reserve drained > /dev/null
+  done
+  make_room drained 'truncate uploads; checkpoint'
+  never_prints PANIC cat drained.log
+  writes_return drained
+  stop_small drained
+}
+
+# The recycled segments leave room for WAL, so only the blocks are short.
+gives_the_last_blocks_to_the_owner_and_not_to_a_subscription() {
+  with_reserve eaten
+  sql eaten -c "create subscription feed connection 'host=/nowhere' publication orders with (connect = false)" 2> /dev/null
+  switch_segments eaten 4
+  sql eaten -c "select pg_replication_origin_advance(roname, '0/1') from pg_replication_origin" -c checkpoint > /dev/null
+  stop_server eaten immediate
+  rm eaten.volume/pg/pg_wal/pgsql_tmp_reserve/first
+  fill_volume eaten 0
+  run_init eaten > /dev/null
+  start eaten
+  prints '^0$' sql eaten -c 'show max_logical_replication_workers'
+  as_application eaten 'select 1' > /dev/null
+  rm eaten.volume/filler
+  writes_return eaten
+  prints subscriptions-off inspect eaten
+  stop_small eaten
+}
+
 pauses_a_subscription_under_the_brake() {
   with_reserve feeder -c wal_level=logical
   with_reserve fed

@@ -39,10 +39,11 @@ resize() {
   free_mib=$((free_mib + _has - $(size_of "$1")))
 }
 
-# The first part yields to the server's next segment. The second one only yields a few blocks for a checkpoint.
+# The first part yields to the server's next segment. The second one only yields the few blocks that a login, TRUNCATE or a checkpoint needs.
+# If it has a whole segment for a recovery, it keeps that, unless two recycled segments can serve instead.
 hold_reserve() {
   resize first 0 "$(size_of first)" $((segment_mib + 2))
-  resize second $((segment_mib + 1)) $((segment_mib + 4)) 2
+  resize second $(($(size_of second) > segment_mib && ready_mib < 2 * segment_mib ? segment_mib + 1 : 8)) $((segment_mib + 4)) 2
   # Taking it back must not cause the warning about a nearly full volume.
   _spare=$((volume_mib * 15 / 100 + 3))
   if is_nearly_full || [ $_spare -lt $((segment_mib + 2)) ]; then _spare=$((segment_mib + 2)); fi

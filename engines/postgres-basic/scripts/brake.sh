@@ -31,7 +31,8 @@ brake_settings() {
   [ "$(stat -c %s "$folder/pg_logical/replorigin_checkpoint" 2> /dev/null || echo 0)" -gt 8 ] || return 0
   # Otherwise, a subscription repeats a transaction that does not fit every 5 s, and its dead rows take each block that is freed.
   echo "wal_retrieve_retry_interval = '600001'"
-  if is_last_rescue; then echo "max_logical_replication_workers = '00'"; fi
+  # At a start, it runs at once in spite of that interval. It would take the last blocks, which the owner needs to log in.
+  has_last_part || echo "max_logical_replication_workers = '00'"
 }
 
 # XFS counts the blocks of a deleted file as free only later, so the volume is not measured again.

@@ -90,21 +90,21 @@ end_writers() {
   sql_quietly "select case when $may_commit then txid_current() end, (select count(pg_terminate_backend(pid)) from pg_stat_activity where pid <> pg_backend_pid() and case backend_type
     when 'autovacuum worker' then not current_setting('autovacuum')::bool
     when 'client backend' then backend_xid is not null and application_name <> 'make-room' and not ($was_braked and client_addr is null)
-    else backend_type like 'logical%worker' and current_setting('wal_retrieve_retry_interval') = '600001ms' end)" > /dev/null 2>&1
+    else backend_type like 'logical%worker' and current_setting('wal_retrieve_retry_interval') = '600001ms' end)" > /dev/null 2>&1 || true
 }
 
 apply_brake() {
-  set_brake || { end_writers || true; set_brake; }
+  set_brake || { end_writers; set_brake; }
   reload
 }
 
 finish_braked() {
   apply_brake
-  end_writers || true
+  end_writers
   database=$(largest_databases 1 2> /dev/null) || true
   if grep -qs 'stateful-guardian: the volume' "$folder/pg_hba.conf"; then refuses=', refuses connections over TCP'; fi
   finish "released: PostgreSQL is read-only${refuses:-}, and accepts writes again by itself once $((4 * segment_mib + 2 - $(size_of second))) MiB are free. \
-To remove whole tables instead, or to VACUUM one after a failed import, open a session that may write: \
+To remove whole tables, or to VACUUM one after a failed import, open a session that may write: \
 \`kubectl -n $GUARDIAN_NAMESPACE exec -it $GUARDIAN_POD -- env PGOPTIONS='-cdefault_transaction_read_only=off -csynchronous_commit=local' PGAPPNAME=make-room \
 psql ${PGHOST:+-h $PGHOST -p ${PGPORT:-5432} }-U $PGUSER ${database:-DATABASE}\`. Avoid DELETE, whose WAL can stop the server. \
 Without the guardian, make room and delete the pod, or follow the note in postgresql.auto.conf."

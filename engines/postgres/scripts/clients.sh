@@ -1,13 +1,9 @@
 # shellcheck shell=sh
 . ../../postgres-basic/scripts/room.sh
 
-# A switchover keeps clients out with a line in pg_hba.conf, because a client can override default_transaction_read_only. The line
-# affects neither replication nor the Unix socket.
-CLOSED='host all all all reject # closed for a switchover'
-
-# Removes that line from a file.
+# Removes the line with which switchover.sh keeps clients out from a pg_hba.conf.
 remove_rejection() {
-  if grep -qsxF "$CLOSED" "$1"; then sed -i "/^$CLOSED\$/d" "$1"; fi
+  if grep -qs '# closed for a switchover$' "$1"; then sed -i '/# closed for a switchover$/d' "$1"; fi
 }
 
 admit_clients() {

@@ -42,11 +42,15 @@ wal_is_recycled() {
   [ "$(sql_on "$primary" "select count(*) from pg_ls_waldir() where right(name, 16) = right(pg_walfile_name('$next'::pg_lsn + 1), 16)")" = 0 ]
 }
 
+# A base backup makes a checkpoint and begins two WAL segments, which can stop such a primary.
+primary_is_full() { [ -n "$(sql_on "$primary" "select current_setting('stateful_guardian.read_only', true)")" ]; }
+
 # Replaces the data by a base backup. The old data stays until the copy is complete, if there is room for both.
 copy_everything() {
+  ! primary_is_full || fail "The primary's volume is full, so nothing is copied yet"
   version=$(sql_on "$primary" "select current_setting('server_version_num')::int / 10000")
   [ "$version" = "$(major_version)" ] ||
-    fail "The primary runs PostgreSQL $version, whose data is incompatible with version $(major_version) of the image, so nothing is copied"
+    fail "The primary runs PostgreSQL $version, and the image has version $(major_version), so nothing is copied"
   refusal=$(timeout 20 psql -d "host=$primary replication=true" -XAtqc IDENTIFY_SYSTEM 2>&1) || case $?/$refusal in
   124/* | 143/* | *"timeout expired"*) fail "A replication connection to the primary has timed out, so nothing is copied";;
   *) echo "$refusal" >&2; fail "The primary refuses replication connections, so nothing is copied. Allow them for the user $PGUSER in its pg_hba.conf";;

@@ -64,7 +64,7 @@ wait_for_previous_server() {
 
 require_volume() {
   [ ! -e "$PGDATA/PG_VERSION" ] && [ -r /proc/self/mountinfo ] && is_container_storage || return 0
-  fail "PGDATA ($PGDATA) is on no volume of the pod, so no database is started there. Mount the PVC at that directory, or set PGDATA to a directory on the PVC"
+  fail "PGDATA ($PGDATA) is on no volume of the pod, so no database is started there. Mount the PVC there, or set PGDATA to a directory on the PVC"
 }
 
 require_usable_folder() {
@@ -105,7 +105,8 @@ reuse_data() {
     # pg_rewind refuses a database without checksums or wal_log_hints, even if it has nothing to do.
     if ! is_standby || [ "$(own_timeline)" != "$primary_timeline" ]; then return; fi
   fi
-  wal_is_recycled || exit 0
+  # Until a copy is possible, the standby serves its old data.
+  wal_is_recycled && ! primary_is_full || exit 0
 }
 
 require_volume
@@ -122,7 +123,7 @@ if has_data; then
   rm -rf "$aside.old"
   reset_settings "$PGDATA"
   reuse_data
-  echo "The data cannot be made to follow the primary, so everything is copied."
+  echo "The data cannot follow the primary, so everything is copied."
 elif data_is_missing; then
   find_primary || fail_for_missing_data
 elif [ "$GUARDIAN_DATA/$GUARDIAN_CLUSTER/$GUARDIAN_ORDINAL" = "new/new/${GUARDIAN_FIRST_ORDINAL:-0}" ] && [ ! -e "$aside.half" ]; then

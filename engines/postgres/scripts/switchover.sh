@@ -48,8 +48,10 @@ choose_successor() {
 prepare_to_stop_writes() {
   hba=$(sql 'show hba_file')
   sql 'alter system set default_transaction_read_only = on'
+  # A client can override that setting. This line affects neither replication nor the Unix socket.
+  hba_line='host all all all reject # closed for a switchover'
   # This script could not connect any more if it used TCP itself.
-  if [ "$(sql 'select inet_client_addr() is null')" != t ] || ! { grep -qxF "$CLOSED" "$hba" || sed -i "1i $CLOSED" "$hba"; }; then
+  if [ "$(sql 'select inet_client_addr() is null')" != t ] || ! { grep -qxF "$hba_line" "$hba" || sed -i "1i $hba_line" "$hba"; }; then
     echo "$hba cannot be used to keep clients out. Only synchronous replication stops explicit READ WRITE transactions now."
   fi
 }

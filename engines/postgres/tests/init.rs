@@ -16,6 +16,7 @@ const PSQL: &str = r#"
       *system_identifier*) echo 77;;
       *regexp_matches*) echo "${IS_PAST_FORK:-0}";;
       *pg_ls_waldir*) echo "${WAL_SEGMENTS_KEPT:-1}";;
+      *stateful_guardian.read_only*) echo "${PRIMARY_IS_FULL:-}";;
       *server_version_num*) echo 15;;
       *pg_database_size*) echo 500000;;
       *IDENTIFY_SYSTEM*) exit "${REFUSES_REPLICATION:-0}";;
@@ -376,6 +377,15 @@ fn without_room_for_both_the_old_data_is_deleted_only_if_the_copy_can_start() {
     let pod = former_primary().stub("pg_rewind", NO_ANCESTOR).env("FREE_KIB", "499999");
     pod.run().succeeds().has(ROWS, "copied").never_calls("the old data is still there");
     pod.env("REFUSES_REPLICATION", "2").run().fails().says("refuses replication connections").keeps(DATA);
+}
+
+#[test]
+fn nothing_is_copied_from_a_primary_whose_volume_is_full() {
+    let stale = standby().env("WAL_SEGMENTS_KEPT", "0").env("PRIMARY_IS_FULL", "yes");
+    stale.run().succeeds().never_calls("pg_basebackup");
+    let diverged = former_primary().stub("pg_rewind", NO_ANCESTOR).env("FREE_KIB", "499999");
+    diverged.env("PRIMARY_IS_FULL", "yes").run().fails().says("volume is full").keeps(DATA);
+    init().env("PRIMARY_IS_FULL", "yes").run().fails().never_calls("pg_basebackup");
 }
 
 #[test]
