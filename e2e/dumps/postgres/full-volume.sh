@@ -185,8 +185,7 @@ starts_no_checkpoint_while_a_log_file_takes_each_free_block() {
   fill_volume flooded 10
   while :; do printf '%1000000s' '' >> flooded.volume/server.log || true; done 2> /dev/null &
   flood=$!
-  # The flood can also take the block that the read-only mode needs.
-  for _ in 1 2 3; do reserve flooded > /dev/null || true; done 2> /dev/null
+  for _ in 1 2 3; do reserve flooded > /dev/null; done 2> /dev/null
   kill $flood
   wait $flood || true
   never_prints PANIC cat flooded.log
@@ -210,6 +209,19 @@ leaves_blocks_for_the_remedy_after_a_writer_has_taken_the_last() {
   never_prints PANIC cat drained.log
   writes_return drained
   stop_small drained
+}
+
+# A subscription that repeats its transaction leaves the volume like this, whatever the reserve has yielded before.
+brakes_without_a_free_block() {
+  with_reserve starved
+  rm starved.volume/pg/pg_wal/pgsql_tmp_reserve/first
+  truncate --size 8M starved.volume/pg/pg_wal/pgsql_tmp_reserve/second
+  fill_volume starved 0
+  prints '^released: ' reserve starved 2> /dev/null
+  eventually grep -q 'parameter "default_transaction_read_only" changed' starved.log
+  rm starved.volume/filler
+  writes_return starved
+  stop_small starved
 }
 
 # The recycled segments leave room for WAL, so only the blocks are short.

@@ -3,8 +3,6 @@
 set -eu
 . ./client.sh
 
-. ../../shared/backup.sh
-
 . ./backup/session.sh
 
 . ./backup/catalog.sh

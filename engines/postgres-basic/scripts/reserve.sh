@@ -93,8 +93,11 @@ end_writers() {
     else backend_type like 'logical%worker' and current_setting('wal_retrieve_retry_interval') = '600001ms' end)" > /dev/null 2>&1 || true
 }
 
+# A writer can take each block that is freed. The rest of the file's last block, of at least 1 KiB, still has room for whole lines.
+append_brake() { [ $(($(stat -c %s "$auto_conf") % 1024)) -lt 600 ] && { echo; brake_settings; } >> "$auto_conf" && has_changed=true; }
+
 apply_brake() {
-  set_brake || { end_writers; set_brake; }
+  set_brake || append_brake || { end_writers; set_brake; }
   reload
 }
 

@@ -58,7 +58,7 @@ major_version() { pg_ctl --version | sed 's/^[^0-9]*\([0-9]*\).*/\1/'; }
 
 require_same_major_version() {
   [ "$(cat "$PGDATA/PG_VERSION")" = "$(major_version)" ] ||
-    fail "The data in $PGDATA is from PostgreSQL $(cat "$PGDATA/PG_VERSION"), and is incompatible with version $(major_version) of the image. It is unchanged. Go back to the previous image: guardian update abort -n $GUARDIAN_NAMESPACE $GUARDIAN_SET"
+    fail "The data in $PGDATA is from PostgreSQL $(cat "$PGDATA/PG_VERSION"), and the image has version $(major_version). It is unchanged. Go back to the previous image: guardian update abort -n $GUARDIAN_NAMESPACE $GUARDIAN_SET"
 }
 
 # Succeeds if this volume has held the database, and nothing explains why the data directory is missing.
@@ -70,5 +70,5 @@ data_is_missing() {
 }
 
 fail_for_missing_data() {
-  fail "This volume belongs to a member, but there is no database in $PGDATA, and no empty one is started. Set PGDATA to the folder that has the file PG_VERSION. If the data is lost, delete the pod's PVC"
+  fail "This volume belongs to a member, but there is no database in $PGDATA, and no empty one is started. Set PGDATA to the folder with PG_VERSION. If the data is lost, delete the pod's PVC"
 }
