@@ -7,7 +7,7 @@
 #   the twin has WAL that a standby or an archive needs       the guarded server has it, too
 #   the twin cannot start, and the guarded one had a reserve  its owner can connect, and make room
 declare -A needed_segment
-step=none acknowledged=0 has_paid=false has_held_reserve=false
+step=none published_up_to=0/0 acknowledged=0 has_paid=false has_held_reserve=false
 
 conclude() {
   if [[ $1 != worse* ]] && is_up guarded && [ "$(as_owner guarded 'select count(distinct id) from orders where id > 0')" -lt $acknowledged ]; then
@@ -19,7 +19,13 @@ conclude() {
 }
 
 # Five segments fit. Tables cannot use the segments that are ready for reuse, so two of the five have to be free blocks.
-twin_has_room() { (($(room_mib twin) >= 80 && $(free_mib twin) >= 32)); }
+twin_has_room() { twin_has_all_published_rows && (($(room_mib twin) >= 80 && $(free_mib twin) >= 32)); }
+
+# A subscription repeats a transaction that has not fitted. The room between two attempts is about to be taken again.
+twin_has_all_published_rows() {
+  $has_subscription || return 0
+  [ "$(as_owner twin "select coalesce(max(remote_lsn), '0/0') >= '$published_up_to' from pg_replication_origin_status")" = t ]
+}
 
 within_three_checks() {
   for _ in 1 2 3; do
@@ -65,6 +71,8 @@ judge_standby() {
   await_standby guarded
   revive twin-standby || true
   if revive guarded-standby || ! is_up twin-standby || (($(free_mib twin-standby) < 80)); then return; fi
+  # The released init deletes a standby that lacks WAL, even if the primary has no room for a copy. `status` warns of that init.
+  if $has_released_init && [ -e guarded-standby.initializes ] && ! twin_has_room; then has_paid=true && return; fi
   conclude 'worse: only the standby of the twin runs'
 }
 
@@ -76,9 +84,13 @@ judge_rescue() {
     $has_released_init || sql guarded 'select count(*) from events' > /dev/null || true
   done
   within_three_checks as_owner guarded 'select 1' || conclude 'worse: the owner cannot get in, in spite of the reserve'
-  clean_up
-  within_three_checks accepts_write guarded || conclude 'worse: the remedies do not bring writes back'
-  conclude 'better: the twin cannot start'
+  # A subscription can fill the volume again. `status` then names it, and the owner looks once more.
+  for _ in 1 2; do
+    clean_up
+    if within_three_checks accepts_write guarded; then conclude 'better: the twin cannot start'; fi
+    $has_subscription || break
+  done
+  conclude 'worse: the remedies do not bring writes back'
 }
 
 judge() {

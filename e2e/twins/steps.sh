@@ -78,7 +78,9 @@ read_and_vacuum() {
 publish() {
   $has_subscription || { grow; return; }
   local side
-  sql publisher "insert into published $(rows $((($(room_mib twin) - leaves_mib) / 2)))"
+  local size=$((($(room_mib twin) - leaves_mib) / 2)) position
+  position=$(sql publisher "begin; insert into published $(rows "$size"); select pg_current_wal_insert_lsn(); commit")
+  ((size <= 0)) || published_up_to=$position
   for side in "${SIDES[@]}"; do eventually subscriber_rests "$side" "$(sql publisher 'select pg_current_wal_lsn()')"; done
 }
 
