@@ -20,7 +20,7 @@ choose() {
 
 choose policy postgres-basic postgres
 [ "$version" != 13 ] || policy=postgres-basic
-choose has_released_init false false false false true
+choose has_released_init "${RELEASED_INIT:-false}"
 choose volume_mib 300 400 600 1024 2048 30720
 choose first_room_mib 140 170 200 240
 choose checksums on off

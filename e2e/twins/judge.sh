@@ -71,8 +71,6 @@ judge_standby() {
   await_standby guarded
   revive twin-standby || true
   if revive guarded-standby || ! is_up twin-standby || (($(free_mib twin-standby) < 80)); then return; fi
-  # The released init deletes a standby that lacks WAL, even if the primary has no room for a copy. `status` warns of that init.
-  if $has_released_init && [ -e guarded-standby.initializes ] && ! twin_has_room; then has_paid=true && return; fi
   conclude 'worse: only the standby of the twin runs'
 }
 
