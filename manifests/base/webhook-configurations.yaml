@@ -172,6 +172,33 @@ webhooks:
     - key: kubernetes.io/metadata.name
       operator: NotIn
       values: [kube-system, kube-node-lease, stateful-guardian]
+# Writes the deletion of a policy into the audit trail, and warns if a database needs that policy. It never denies.
+- name: policy-deletions.stateful-guardian.io
+  admissionReviewVersions: [v1]
+  clientConfig:
+    service:
+      name: guardian-webhook
+      namespace: stateful-guardian
+  rules:
+  - apiGroups: [""]
+    apiVersions: [v1]
+    resources: [configmaps]
+    operations: [DELETE]
+    scope: Namespaced
+  failurePolicy: Ignore
+  timeoutSeconds: 2
+  matchPolicy: Equivalent
+  sideEffects: None
+  objectSelector:
+    matchLabels:
+      stateful-guardian.io/policy: "true"
+  namespaceSelector:
+    matchLabels:
+      stateful-guardian.io/enabled: "true"
+    matchExpressions:
+    - key: kubernetes.io/metadata.name
+      operator: NotIn
+      values: [kube-system, kube-node-lease, stateful-guardian]
 - name: guards.stateful-guardian.io
   admissionReviewVersions: [v1]
   clientConfig:

@@ -64,7 +64,7 @@ pub(super) struct Args {
 const REASONS: &str = "\
     Injected, AlreadyInjected, PinnedByRecord, Restored, Removed, TemplateUnchanged, NoPolicy, NotApplicable, NotOurs, \
     Terminating, Unreadable, ValidPolicy, InvalidPolicy, NotApproved, NotAnswered, NotRecorded, AwaitsApproval, \
-    PolicyUnreadable, NotAPolicy, NothingToGuard, BelowMinReplicas, FirstOrdinalChanged, ScaleInByMany, MembersLeave, ShutsDown, DeletionDenied, \
+    PolicyUnreadable, PolicyDeleted, NotAPolicy, NothingToGuard, BelowMinReplicas, FirstOrdinalChanged, ScaleInByMany, MembersLeave, ShutsDown, DeletionDenied, \
     DataCannotFollow, EmptySuccessor, StopsAllPods, InitCannotRun, \
     Held, Exempt, UnknownSet, SwitchChanged, NotGuarded, NotReady, WithoutRole, OnlyReplica, UnknownPod, MembersRejoin, HandingOver, \
     HandOverExpired, HandOverUnknown, GuardedUpdate, ControllerAway, VolumeSized, TooLate";
@@ -186,6 +186,10 @@ fn row(entry: &Entry) -> String {
     let mut said: Vec<String> = f.message.iter().chain(&f.warnings).cloned().collect();
     if f.late {
         said.insert(0, "TOO LATE: the API server has gone on without this answer".to_owned());
+    }
+    said.extend(f.edits.iter().map(ToString::to_string));
+    if f.more_edits > 0 {
+        said.push(format!("{} further edits", f.more_edits));
     }
     if !f.changes.is_empty() {
         said.push(format!("changed {}", f.changes.join(", ")));

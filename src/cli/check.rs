@@ -21,7 +21,7 @@ use crate::servers::notify;
 /// `identity`, `inspect`, the metrics, `inventory`, `drill.list` and `drill.members`, and tests the syntax of each script with the
 /// pod's shell. The pods do not have to be guarded yet. With -f and no name, does so for each StatefulSet that a policy in the files selects.
 ///
-/// Each failed check says what to do. The exit code is 1 if a check has failed, and otherwise 0.
+/// Each failed check says what to do. The exit code is 1 if a check has failed or none could run, and otherwise 0.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   guardian check
@@ -65,6 +65,10 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
     let failed = checks.iter().filter(|check| check.state == State::Failed).count();
     let document = || json!({"checks": checks, "failed": failed});
     args.output.print(|out| checks.iter().try_for_each(|check| output::checks::write(out, check)), document)?;
+    if checks.iter().all(|check| check.state == State::Skipped) {
+        let own = "With the role `admin` in a namespace, name that with -n, or name one of its StatefulSets";
+        return Err(format!("nothing could be checked. {own}").into());
+    }
     // The failed checks have already been printed.
     if failed == 0 { Ok(()) } else { Err(format!("{} failed", counted(failed, "check")).into()) }
 }

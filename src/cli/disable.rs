@@ -1,11 +1,13 @@
 //! `guardian disable`: ends the guardian's work in a namespace.
 
 use guardian_core::guard_status;
+use guardian_core::request::leaving::{self, Dependence};
 use guardian_objects::StatefulSet;
 
+use super::flags::namespace::NamedNamespace;
 use super::output::confirm::confirm;
-use crate::ops::disable::reserves::Reserves;
-use crate::ops::disable::{self, eject, unpin};
+use crate::ops::disable::unpin::Consent;
+use crate::ops::disable::{self, eject, reserves, unpin};
 use crate::plumbing::cluster::Cluster;
 use crate::plumbing::connection::Connection;
 use crate::plumbing::emptied;
@@ -17,7 +19,8 @@ use crate::plumbing::messages::dry;
 /// The guardian's additions to pod templates stay. Most work without the controller, but some pods wait for it when they start.
 /// The command lists those StatefulSets, and those in which an interrupted `guard` has left a partition, and asks before it
 /// continues. With --eject, it removes the additions and that partition, which restarts the pods of every guarded StatefulSet. It
-/// refuses if a restart would empty a database.
+/// refuses if a restart would empty a database, if writes depend on the guardian, or if a volume is full. To give back one database,
+/// and to wait for its restart, use `guardian unguard`.
 ///
 /// If the guardian has pointed a Service from the first pod to the primary, the original selector is restored. If another pod is
 /// the primary, `switchover` runs first. Reserves of disk space are removed, and a database that a full volume has made
@@ -27,8 +30,8 @@ use crate::plumbing::messages::dry;
     after_help = "Examples:\n  guardian disable shop\n  guardian disable shop --eject --dry-run\n  guardian disable shop --eject --yes"
 )]
 pub(super) struct Args {
-    /// The namespace
-    namespace: String,
+    #[command(flatten)]
+    namespace: NamedNamespace,
     /// Only validate the changes on the server, without storing them
     #[arg(long)]
     dry_run: bool,
@@ -38,32 +41,50 @@ pub(super) struct Args {
     /// With --eject: restart the pods even if that empties a database, as for a cache
     #[arg(long, requires = "eject")]
     accept_data_loss: bool,
+    /// With --eject: go on even if writes depend on the guardian, or a volume is full
+    #[arg(long, requires = "eject")]
+    accept_outage: bool,
     /// Do not ask for confirmation
     #[arg(long)]
     yes: bool,
 }
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
+    let namespace = args.namespace.name();
     connection.run(async |cluster| {
-        disable::refuse_during_exchange(&cluster, &args.namespace).await?;
+        disable::refuse_during_exchange(&cluster, namespace).await?;
         // The questions come before any change, because pods will be restarted, or may never start again.
+        let reserves = reserves::find(&cluster, namespace).await;
+        let dependences = disable::dependences(&cluster, namespace).await?;
+        if args.eject && !args.accept_outage {
+            if !dependences.is_empty() {
+                return Err(leaving::refusal(&dependences).into());
+            }
+            for reserve in &reserves {
+                reserve.require_room(args.dry_run).await?;
+            }
+        }
+        for Dependence { harm, .. } in &dependences {
+            say!("Warning: writes stop when a pod restarts, because {harm}. See docs/leaving.md");
+        }
+        disable::schedules_left(&cluster, namespace).await.iter().for_each(|left| say!("Warning: {left}"));
         let mut guarded = Vec::new();
         if args.eject {
-            guarded = eject::guarded_sets(&cluster, &args.namespace).await?;
-            let outlooks = eject::outlooks(&cluster, &args.namespace, &guarded).await?;
+            guarded = eject::guarded_sets(&cluster, namespace).await?;
+            let outlooks = eject::outlooks(&cluster, namespace, &guarded).await?;
             emptied::refuse(&outlooks, args.accept_data_loss)?;
             outlooks.iter().filter_map(|outlook| outlook.loss.as_ref()).for_each(|loss| say!("You have accepted that {loss}"));
             args.confirm_restarts(&cluster, &guarded)?;
         } else {
-            args.confirm_harms(&cluster, &disable::left_behind(&cluster, &args.namespace).await?)?;
+            args.confirm_harms(&cluster, &disable::left_behind(&cluster, namespace).await?)?;
         }
-        unpin::hand_back(&cluster, &args.namespace, args.dry_run, args.yes).await?;
-        let reserves = Reserves::find(&cluster, &args.namespace).await;
-        disable::disable(&cluster, &args.namespace, args.dry_run).await?;
-        if !args.dry_run {
-            reserves.remove().await;
+        let consent = if args.yes { Consent::Given } else { Consent::Needs("--yes") };
+        unpin::hand_back(&cluster, namespace, &cluster.services(namespace).await?, args.dry_run, consent).await?;
+        disable::disable(&cluster, namespace, args.dry_run).await?;
+        for reserve in reserves.iter().filter(|_| !args.dry_run) {
+            reserve.remove().await;
         }
-        anstream::println!("namespace {} disabled{}", args.namespace, dry(args.dry_run));
+        anstream::println!("namespace {namespace} disabled{}", dry(args.dry_run));
         if args.eject { args.eject_all(&cluster, &guarded).await } else { Ok(()) }
     })
 }
@@ -73,8 +94,10 @@ impl Args {
         if sets.is_empty() || self.yes || self.dry_run {
             return Ok(());
         }
-        let what =
-            format!("These pods in namespace {} are restarted, each StatefulSet by its own update strategy.", self.namespace);
+        let what = format!(
+            "These pods in namespace {} are restarted, each StatefulSet by its own update strategy.",
+            self.namespace.name()
+        );
         confirm(cluster, "--eject restarts pods", &sets.iter().map(consequence).collect::<Vec<_>>(), &what)
     }
 
@@ -83,7 +106,10 @@ impl Args {
         if harms.is_empty() {
             return Ok(());
         }
-        let what = format!("`guardian disable {} --eject` removes the cause, and restarts the pods.", self.namespace);
+        let what = format!(
+            "To remove the cause, first run `guardian unguard -n {} SET`, which restarts the pods.",
+            self.namespace.name()
+        );
         let lines: Vec<String> = harms.iter().map(|harm| format!("Warning: {harm}")).collect();
         if self.yes || self.dry_run {
             lines.iter().chain([&what]).for_each(|line| say!("{line}"));
@@ -94,10 +120,10 @@ impl Args {
 
     /// One StatefulSet that fails does not leave the others with hooks that no guardian serves any more.
     async fn eject_all(&self, cluster: &Cluster, sets: &[StatefulSet]) -> Result<(), Failure> {
-        let namespace = &self.namespace;
+        let namespace = self.namespace.name();
         let mut left = Vec::new();
         if sets.is_empty() {
-            anstream::println!("no StatefulSet in {namespace} contains anything from the guardian");
+            anstream::println!("no pod template in {namespace} contains anything from the guardian");
         } else if !self.dry_run {
             let why = "Kubernetes replaces such a pod only if podManagementPolicy is Parallel";
             say!("Note: if a pod is stuck in its start, delete it with `kubectl -n {namespace} delete pod POD`. {why}.");

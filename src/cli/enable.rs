@@ -1,5 +1,6 @@
 //! `guardian enable`: lets policies guard the StatefulSets of a namespace.
 
+use super::flags::namespace::NamedNamespace;
 use super::output::approvals;
 use super::output::confirm::{ask, is_interactive};
 use crate::plumbing::cluster::Cluster;
@@ -20,8 +21,8 @@ use crate::plumbing::{approve, namespace};
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  guardian enable shop\n  guardian enable shop --approve\n  guardian enable shop --dry-run")]
 pub(super) struct Args {
-    /// The namespace
-    namespace: String,
+    #[command(flatten)]
+    namespace: NamedNamespace,
     /// Only validate the changes on the server, without storing them
     #[arg(long)]
     dry_run: bool,
@@ -31,13 +32,13 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
-    namespace::require_allowed(&args.namespace, &connection.installation)?;
+    namespace::require_allowed(args.namespace.name(), &connection.installation)?;
     connection.run(async |cluster| {
-        if let Some(advice) = namespace::advice_for_git(&cluster, &args.namespace).await {
+        if let Some(advice) = namespace::advice_for_git(&cluster, args.namespace.name()).await {
             say!("Note: {advice}");
         }
-        namespace::enable(&cluster, &args.namespace, args.dry_run).await?;
-        anstream::println!("namespace {} enabled{}", args.namespace, dry(args.dry_run));
+        namespace::enable(&cluster, args.namespace.name(), args.dry_run).await?;
+        anstream::println!("namespace {} enabled{}", args.namespace.name(), dry(args.dry_run));
         args.offer_policies(&cluster).await
     })
 }
@@ -45,7 +46,7 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
 impl Args {
     /// Shows each unapproved policy, and approves it with --approve, or if the person at the terminal agrees.
     async fn offer_policies(&self, cluster: &Cluster) -> Result<(), Failure> {
-        let namespace = &self.namespace;
+        let namespace = self.namespace.name();
         let can_approve = !self.dry_run && approve::is_webhook_called(cluster, namespace).await?;
         let lacks_webhook = !can_approve && !self.dry_run;
         if lacks_webhook {

@@ -4,6 +4,7 @@ pub(super) mod backup;
 pub(super) mod cluster;
 pub(super) mod files;
 pub(super) mod job;
+pub(super) mod namespace;
 pub(super) mod process;
 pub(super) mod schedule;
 pub(super) mod selection;

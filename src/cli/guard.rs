@@ -25,6 +25,9 @@ use crate::plumbing::failure::Failure;
 /// the namespace, stores the policy, and restarts one pod at a time, each only after the last one has caught up. It takes all
 /// StatefulSets of the database, the one with the primary last. If an approved policy already selects a StatefulSet, that is used.
 ///
+/// Before the first pod stops, a small pod proves that its node can pull and execute the guardian's image. If a guarded pod cannot do
+/// that all the same, the change is taken back. `guardian unguard` is the way out.
+///
 /// It refuses a restart that would empty the database, because the data is on no PersistentVolume or is not saved.
 ///
 /// If the command is interrupted, run it again. Until then, `status` reports the unfinished restart. For a database that is

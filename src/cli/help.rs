@@ -11,7 +11,7 @@ const GROUPS: [(&str, &[&str]); 6] = [
     ("See what happens", &["status", "history", "dashboard", "audit"]),
     ("Operate a database", &["update", "run", "shed", "shutdown", "start", "volume", "adopt", "migrate"]),
     ("Back up and restore", &["backup", "restore", "snapshot", "data"]),
-    ("Run the guardian", &["enable", "disable", "policy", "completion"]),
+    ("Run the guardian", &["enable", "unguard", "disable", "policy", "completion"]),
 ];
 
 pub(super) fn grouped(command: Command) -> Command {

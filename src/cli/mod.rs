@@ -39,6 +39,7 @@ mod shutdown;
 mod snapshot;
 mod start;
 mod status;
+mod unguard;
 mod update;
 mod webhook;
 
@@ -71,6 +72,7 @@ enum Command {
     Scan(scan::Args),
     Install(install::Args),
     Guard(guard::Args),
+    Unguard(unguard::Args),
     New(new::Args),
     Inject(inject::Args),
     Lint(lint::Args),
@@ -116,7 +118,32 @@ enum Command {
     #[command(hide = true)]
     Certs(certs::Args),
     Completion(completion::Args),
+    /// Not a command: it names the ways out, where clap would suggest `install` or `inject`
+    #[command(hide = true, alias = "eject")]
+    Uninstall {
+        #[arg(hide = true, allow_hyphen_values = true)]
+        ignored: Vec<OsString>,
+    },
 }
+
+impl Command {
+    /// Whether it passes on output as that arrives, or runs until it is stopped.
+    const fn streams(&self) -> bool {
+        matches!(
+            self,
+            Self::Run(_)
+                | Self::Audit(_)
+                | Self::History(_)
+                | Self::Dashboard(_)
+                | Self::Webhook(_)
+                | Self::Controller(_)
+                | Self::Certs(_)
+        )
+    }
+}
+
+const WAYS_OUT: &str = "there is no such command. `guardian unguard -n NAMESPACE SET` gives one database back, and `guardian disable \
+    NAMESPACE` ends the work in a namespace. Then `guardian install | kubectl delete -f -` removes the guardian. See docs/leaving.md";
 
 /// Name of the binary when `kubectl` runs it as the plugin `kubectl guardian`.
 const PLUGIN: &str = "kubectl-guardian";
@@ -180,11 +207,13 @@ impl Cli {
     /// Runs the subcommand. `published` is the image with which this command was published.
     #[must_use]
     pub fn run(self, published: Option<&str>) -> ExitCode {
-        let connection = &Connection::from(self.cluster);
+        let connection = &Connection { shows_clock: !self.command.streams(), ..Connection::from(self.cluster) };
         match self.command {
             Command::Scan(args) => finish(scan::run(&args, connection).map(ExitCode::from)),
             Command::Install(args) => finish(install::run(&args, published, connection)),
             Command::Guard(args) => finish(guard::run(&args, connection)),
+            Command::Unguard(args) => finish(unguard::run(&args, connection)),
+            Command::Uninstall { .. } => Failure::usage(WAYS_OUT).exit(),
             Command::New(args) => finish_printing(new::run(&args, connection)),
             Command::Inject(args) => finish(inject::run(&args, published)),
             Command::Lint(args) => finish(lint::run(&args)),

@@ -39,6 +39,8 @@ pub(crate) struct SetSummary {
     pub(super) is_trial_copy: bool,
     /// Whether `guardian guard` has begun to restart its pods, and has not ended.
     pub(super) is_in_first_restart: bool,
+    /// Whether a command has excluded it from all policies.
+    pub(super) is_unguarded: bool,
     /// Whether `guardian guard` takes its policy.
     suits_guard: bool,
     /// Where it has the annotation `allow-data-change` with the tag of one of its images.
@@ -125,6 +127,7 @@ impl SetSummary {
             allowance: Allowance::of(set),
             restoring: Restoring::of(set),
             is_in_first_restart: guardian_core::request::first_restart::unfinished(set).is_some(),
+            is_unguarded: set.annotation(names::UNGUARDED).is_some(),
             stored: ledger,
         }
     }

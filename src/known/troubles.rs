@@ -9,6 +9,8 @@ use guardian_core::ledger::{self, ExchangeStage, Record, Verdict};
 use guardian_core::notification::{self, AFTER_REPAIR, AFTER_RESTART, AFTER_WAIT, Problem};
 use guardian_core::pending::{is_stranded, stranded_advice};
 use guardian_core::reason::Hold;
+use guardian_core::request::leaving;
+use guardian_objects::{Service, StatefulSet};
 use jiff::Timestamp;
 
 use super::pod::PodSummary;
@@ -92,6 +94,36 @@ impl SetSummary {
         all
     }
 
+    /// What waits for a guardian that does not act on this StatefulSet. `set` is the whole object.
+    pub(crate) fn abandoned(&self, set: &StatefulSet, services: &[Service]) -> Vec<String> {
+        let namespace = &self.namespace.name;
+        let name = self.name();
+        let back = match self.guard.state {
+            State::Guarded | State::Pending | State::Unreadable => return Vec::new(),
+            // An earlier revision of the policy may still be in force.
+            State::AwaitsApproval if self.pods.iter().any(|pod| pod.role.is_some()) => return Vec::new(),
+            State::NotEnabled => format!("Run `guardian enable {namespace} --approve`"),
+            State::AwaitsApproval => format!("Run `guardian policy approve -n {namespace}`"),
+            State::Unguarded | State::NotApplicable => format!("Guard it, as `guardian explain -n {namespace} {name}` says"),
+            State::Leaving | State::NoPolicy => "Guard it again".to_owned(),
+        };
+        let remedy = format!("{back}, or let it serve alone as docs/leaving.md shows");
+        let of_service = |(service, role): (&Service, String)| {
+            format!(
+                "Service {} in {namespace} selects the role {role}, which nothing sets in the pods of {name}. {remedy}",
+                service.name()
+            )
+        };
+        let mut all: Vec<String> = leaving::services_of_roles(set, services).map(of_service).collect();
+        for pod in self.pods.iter().filter(|pod| pod.waits.is_some()) {
+            all.push(format!(
+                "{} in {namespace} waits in its init container for the guardian, which does not act on it. {remedy}",
+                pod.name
+            ));
+        }
+        all
+    }
+
     /// What the policy's command `inspect` has found.
     fn findings(&self) -> impl Iterator<Item = Trouble> {
         self.ledger().into_iter().flat_map(|ledger| ledger.state.inspection.problems()).map(|finding| {
@@ -123,11 +155,13 @@ impl SetSummary {
     fn first_restart(&self) -> Option<String> {
         let namespace = &self.namespace.name;
         let set = &self.object;
+        let command = if self.is_unguarded { "unguard" } else { "guard" };
+        let which = if self.is_unguarded { "restart without the guardian" } else { "first restart" };
         self.is_in_first_restart.then(|| {
             let left = guardian_core::quantity::counted(set.replicas().saturating_sub(set.updated_replicas()), "pod");
             format!(
-                "the first restart has not ended, with {left} left, and updates stop there. Unless it is running, continue it with \
-                 `guardian guard -n {namespace} {}`",
+                "the {which} has not ended, with {left} left, and updates stop there. Unless it is running, continue it with \
+                 `guardian {command} -n {namespace} {}`",
                 set.name()
             )
         })

@@ -9,8 +9,10 @@ use std::time::Duration;
 use guardian_cluster::managers;
 use guardian_core::names;
 use guardian_core::request::first_restart;
+use guardian_core::request::leaving::{self, Dependence};
+use guardian_core::role::USUAL_PRIMARY;
 use guardian_hook::protocol::FOREVER;
-use guardian_objects::{Pod, Service, StatefulSet};
+use guardian_objects::{Pod, Service, StatefulSet, ordinal};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use k8s_openapi::api::rbac::v1::RoleBinding;
 use kube::api::{DeleteParams, ListParams, Patch, PatchParams};
@@ -19,7 +21,8 @@ use serde_json::{Value, json};
 use crate::plumbing::cluster::{Cluster, call};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::namespace::{CONTROLLER, label};
-use crate::plumbing::wait::{Found, Wait};
+use crate::plumbing::set::Set;
+use crate::plumbing::wait::Wait;
 
 /// The webhook restores the selector of a Service until every API server has noticed that the namespace is disabled. That usually takes milliseconds.
 const NOTICED: Wait = Wait::within(Duration::from_secs(10)).every(Duration::from_millis(200));
@@ -42,6 +45,35 @@ pub(crate) async fn left_behind(cluster: &Cluster, namespace: &str) -> Result<Ve
         }
     }
     Ok(all)
+}
+
+/// What makes the writes of the guarded databases in a namespace depend on the guardian.
+pub(crate) async fn dependences(cluster: &Cluster, namespace: &str) -> Result<Vec<Dependence>, Failure> {
+    let services = cluster.services(namespace).await?;
+    let pods = cluster.guarded_pods(namespace).await.unwrap_or_default();
+    let of_set = |set: &StatefulSet| {
+        let has_usual_role = |pod: &&Pod| pod.label(names::ROLE).is_some_and(|role| USUAL_PRIMARY.contains(&role));
+        let primary = pods.iter().filter(|pod| ordinal(set.name(), pod.name()).is_some()).find(has_usual_role);
+        leaving::dependences(set, &services, primary.map(|pod| pod.name()))
+    };
+    Ok(eject::guarded_sets(cluster, namespace).await?.iter().flat_map(of_set).collect())
+}
+
+/// One sentence for each database whose backups would begin to fail.
+pub(crate) async fn schedules_left(cluster: &Cluster, namespace: &str) -> Vec<String> {
+    let mut all = Vec::new();
+    for set in cluster.sets(namespace).await.unwrap_or_default() {
+        let set = Set { cluster: cluster.clone(), namespace: namespace.to_owned(), object: set, is_dry_run: false };
+        let Ok(ledger) = set.ledger().await else { continue };
+        let keeps_log = if ledger.state.restorable.is_some() { ", and its `wal_keep_size` stays raised" } else { "" };
+        if ledger.state.announced.is_some() || ledger.state.restorable.is_some() {
+            let name = set.name();
+            all.push(format!(
+                "the scheduled backups of StatefulSet {name} will fail{keeps_log}. `guardian unguard -n {namespace} {name}` ends them"
+            ));
+        }
+    }
+    all
 }
 
 /// Fails while an exchange of the data has not ended, because only the controller releases the pods of one that is abandoned.
@@ -73,19 +105,29 @@ pub(crate) async fn disable(cluster: &Cluster, namespace: &str, dry_run: bool) -
     let budgets = cluster.api::<PodDisruptionBudget>(namespace);
     let ours = ListParams::default().labels(names::BUDGET);
     call(format!("delete the guardian's PodDisruptionBudgets in {namespace}"), budgets.delete_collection(&delete, &ours)).await?;
-    let services = cluster.read_all::<Service>("Services", namespace, &ListParams::default()).await?;
+    let restored = restore_selectors(cluster, namespace, &cluster.services(namespace).await?, dry_run).await;
+    free_update(cluster, namespace, dry_run).await?;
+    restored
+}
+
+/// Takes the guardian's labels out of the selectors of these Services.
+pub(super) async fn restore_selectors(
+    cluster: &Cluster,
+    namespace: &str,
+    services: &[Service],
+    dry_run: bool,
+) -> Result<(), Failure> {
     let mut kept = Vec::new();
     for service in services.iter().filter(|service| needs_guardian(service)) {
         if !restore_selector(cluster, namespace, service, dry_run).await? {
             kept.push(service.name());
         }
     }
-    free_update(cluster, namespace, dry_run).await?;
     if kept.is_empty() {
         return Ok(());
     }
     let problem = "the webhook keeps restoring the guardian's labels in the selectors of these Services";
-    Err(format!("{problem}: {}. Run `guardian disable {namespace}` again", kept.join(", ")).into())
+    Err(format!("{problem}: {}. Run this command again", kept.join(", ")).into())
 }
 
 /// Removes the labels of a guarded update. They have no effect any more, but this change makes Kubernetes go on at once.
@@ -123,10 +165,14 @@ async fn restore_selector(cluster: &Cluster, namespace: &str, service: &Service,
     let attempt = async || {
         let stored = call(what.clone(), services.patch(name, &params, &patch)).await?;
         let has_lasted = !needs_guardian(&Service::from_json(json!(stored)));
-        Ok(if dry_run || has_lasted { Found::Done(stored) } else { Found::Pending(String::new()) })
+        Ok(dry_run || has_lasted)
     };
-    let Found::Done(stored) = NOTICED.poll(|_| (), attempt).await? else { return Ok(false) };
+    if !NOTICED.is_met(attempt).await? {
+        return Ok(false);
+    }
     if !dry_run {
+        let unmarked = Patch::Merge(json!({"metadata": {"annotations": {names::UNGUARDED: null}}}));
+        let stored = call(what, services.patch(name, &params, &unmarked)).await?;
         let restored = managers::restore(&services, &stored.metadata, managers::others(&service.object_meta()));
         call(format!("give the selector of the Service {name} back"), restored).await?;
     }
@@ -136,7 +182,9 @@ async fn restore_selector(cluster: &Cluster, namespace: &str, service: &Service,
 /// The merge patch that takes the guardian's labels out of the selector of a Service.
 fn without_guardian(service: &Service) -> Value {
     let mut patch = unpin::moved_back(service).unwrap_or_else(|| json!({}));
-    json_patch::merge(&mut patch, &json!({"metadata": {"uid": service.uid()}, "spec": {"selector": {}}}));
+    // With this annotation, the webhook does not restore the labels.
+    let metadata = json!({"uid": service.uid(), "annotations": {names::UNGUARDED: "true"}});
+    json_patch::merge(&mut patch, &json!({"metadata": metadata, "spec": {"selector": {}}}));
     // A merge would drop the null, which has to reach the API server.
     if let Some(Value::Object(selector)) = patch.get_mut("spec").and_then(|spec| spec.get_mut("selector")) {
         selector.insert(names::SERVING.to_owned(), Value::Null);

@@ -5,7 +5,8 @@ mod checks;
 mod manifests;
 mod member;
 mod policies;
-mod restart;
+pub(super) mod restart;
+mod trial;
 
 use std::io;
 
@@ -72,6 +73,7 @@ impl Plan {
         schedule_for: impl AsyncFnOnce(&Set) -> Result<Schedule, Failure>,
     ) -> Result<(), Failure> {
         require_installation(&self.named.cluster).await?;
+        require_administrator(&self.named).await?;
         let source = Backups::source(&self.named, &self.members)?;
         let schedule = schedule_for(&source.set).await?;
         self.backups = Some(Backups::plan(source, schedule).await?);
@@ -108,6 +110,9 @@ impl Plan {
         let mut report = |progress: &str| dialog.report(progress);
         self.put_policies_in_force(report).await?;
         for member in &self.members {
+            restart::try_out(member, &mut report).await?;
+        }
+        for member in &self.members {
             restart::pods(member, &mut report).await?;
         }
         // A failed check is only a warning here, because the pods are guarded, and a replica may need longer to copy its data.
@@ -140,7 +145,7 @@ impl Plan {
     /// Enables the namespace, and stores the new policies.
     async fn put_policies_in_force(&self, report: impl Fn(&str)) -> Result<(), Failure> {
         let Set { cluster, namespace, .. } = &self.named;
-        namespace::enable(cluster, namespace, false).await?;
+        namespace::ensure_enabled(cluster, namespace).await?;
         if !approve::is_webhook_called(cluster, namespace).await? {
             return Err(approve::webhook_not_called(namespace));
         }
@@ -163,4 +168,17 @@ async fn require_installation(cluster: &Cluster) -> Result<(), Failure> {
         return Err(format!("there is no guardian in namespace {}: {remedy}", cluster.installation).into());
     }
     Ok(())
+}
+
+/// A schedule needs permissions in the guardian's namespace, and a namespace for its proofs.
+async fn require_administrator(set: &Set) -> Result<(), Failure> {
+    if !set.cluster.webhook().await.is_err_and(|error| error.code() == Some(403)) {
+        return Ok(());
+    }
+    let schedule = format!("guardian backup schedule -n {} {} --secret SECRET", set.namespace, set.name());
+    Err(format!(
+        "a schedule of backups needs an administrator, so nothing was changed. Guard the database without --backup-secret. Then apply the \
+         output of `{schedule} --only team`, and ask an administrator to apply that of `{schedule} --only admin`"
+    )
+    .into())
 }

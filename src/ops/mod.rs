@@ -27,4 +27,5 @@ pub(crate) mod scan;
 pub(crate) mod shed;
 pub(crate) mod snapshot;
 pub(crate) mod status;
+pub(crate) mod unguard;
 pub(crate) mod update;

@@ -120,15 +120,18 @@ pub(crate) async fn of_namespace(
     let pods = known::by_set(&pods, &complaints);
     let ledgers: BTreeMap<String, ConfigMap> =
         cluster.ledgers(&namespace.name).await?.into_iter().map(|map| (map.name_any(), map)).collect();
+    // A viewer need not have the right to list them.
+    let services = cluster.services(&namespace.name).await.unwrap_or_default();
     let mut here = Vec::new();
     let mut problems = Vec::new();
     for set in &sets {
         problems.extend(policies.shadowed(&namespace.name, set));
         let guard = known::guard(set, namespace, &policies, image);
         let ledger = ledgers.get(&ledger::name_for(set.name())).map(|map| Arc::new(StoredLedger::read(map)));
-        let set = SetSummary::of(namespace, set, guard, &policies, &pods, ledger);
-        problems.extend(set.ledger_error().cloned());
-        here.push(set);
+        let summary = SetSummary::of(namespace, set, guard, &policies, &pods, ledger);
+        problems.extend(summary.ledger_error().cloned());
+        problems.extend(summary.abandoned(set, &services));
+        here.push(summary);
     }
     if here.iter().any(SetSummary::lacks_pods) {
         let mut refusals = cluster.refusals(&namespace.name).await;

@@ -9,7 +9,7 @@ use guardian_cluster::ledger::LEDGER;
 use guardian_core::names;
 use guardian_core::policy::{self, Approvals};
 use guardian_core::scan::Kind;
-use guardian_objects::{Claim, Object, Pod, StatefulSet, Typed};
+use guardian_objects::{Claim, Object, Pod, Service, StatefulSet, Typed};
 use jiff::SignedDuration;
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::authentication::v1::SelfSubjectReview;
@@ -22,6 +22,7 @@ use kube::client::Body;
 use kube::core::{NamespaceResourceScope, ObjectList, Request, request};
 use kube::{Api, Client, Resource, ResourceExt};
 use serde::de::DeserializeOwned;
+use serde_json::Value;
 
 use super::failure::Failure;
 use super::now;
@@ -165,7 +166,11 @@ impl Cluster {
     pub(crate) async fn namespace(&self, name: &str) -> Result<Namespace, Failure> {
         let api: Api<core::Namespace> = Api::all(self.client.clone());
         let found = call(format!("read the namespace {name}"), api.get_metadata_opt(name)).await?;
-        found.as_ref().map(Namespace::from).ok_or_else(|| format!("there is no namespace {name}").into())
+        if let Some(found) = &found {
+            return Ok(Namespace::from(found));
+        }
+        let all = self.namespace_names().await.unwrap_or_default();
+        Err(format!("there is no namespace {name}{}", suggestion(name, all.iter().map(String::as_str))).into())
     }
 
     /// All enabled namespaces, sorted by name, except for those that are being deleted: nothing can be created in them any more.
@@ -251,10 +256,17 @@ impl Cluster {
     pub(crate) async fn set(&self, namespace: &str, name: &str) -> Result<StatefulSet, Failure> {
         let request = requests_for::<StatefulSet>(namespace).get(name, &GetParams::default());
         let found = call(format!("read the StatefulSet {name} in {namespace}"), self.send(request)).await;
-        found.map_err(|error| match error.code() {
-            Some(404) => format!("there is no StatefulSet {name} in {namespace}").into(),
-            _ => error,
-        })
+        if found.as_ref().is_err_and(|error| error.code() == Some(404)) {
+            let sets = self.sets(namespace).await.unwrap_or_default();
+            let suggestion = suggestion(name, sets.iter().map(|set| set.name()));
+            return Err(format!("there is no StatefulSet {name} in {namespace}{suggestion}").into());
+        }
+        found
+    }
+
+    /// The Services of a namespace.
+    pub(crate) async fn services(&self, namespace: &str) -> Result<Vec<Service>, Failure> {
+        self.read_sorted("Services", namespace, ListParams::default()).await
     }
 
     /// Applies a JSON Patch, and returns the changed object.
@@ -267,6 +279,19 @@ impl Cluster {
         let as_guardian = PatchParams { field_manager: Some("guardian".to_owned()), ..PatchParams::default() };
         let request = requests_for::<K>(namespace).patch(name, &as_guardian, &Patch::<()>::Json(operations));
         call(format!("change the {} {name}", K::KIND), self.send(request)).await
+    }
+
+    /// Applies a merge patch, and returns the changed object with what the webhooks have added.
+    pub(crate) async fn merge<K: Typed<Schema: Namespaced>>(
+        &self,
+        namespace: &str,
+        name: &str,
+        change: &Value,
+        dry_run: bool,
+    ) -> Result<K, Failure> {
+        let params = PatchParams { dry_run, ..PatchParams::default() };
+        let request = requests_for::<K>(namespace).patch(name, &params, &Patch::Merge(change));
+        call(format!("change {} {name}", K::KIND), self.send(request)).await
     }
 
     /// Unlike `Api`, it leaves the type of the response to the caller, so that unknown fields can be kept.
@@ -398,6 +423,11 @@ impl Cluster {
         let image = if named.is_some() { named.map(str::to_owned) } else { self.image().await };
         image.ok_or_else(|| format!("cannot read the guardian's image in {}: name it with --image", self.installation).into())
     }
+}
+
+/// The end of a message about an unknown name, if it may be a slip for one of these.
+fn suggestion<'n>(name: &str, existing: impl Iterator<Item = &'n str>) -> String {
+    policy::nearest(name, existing).map(|meant| format!(". Did you mean {meant}?")).unwrap_or_default()
 }
 
 /// Builds the requests for the objects of a kind in a namespace.

@@ -31,6 +31,7 @@ pub(crate) use transport::Patience;
 
 use super::cluster::{Cluster, ClusterTitle};
 use super::failure::Failure;
+use super::messages::with_clock;
 
 /// Who the API server's audit log says it is, and, up to the slash, the manager of the fields that it writes (`metadata.managedFields`).
 const AGENT: &str = concat!("guardian/", env!("CARGO_PKG_VERSION"));
@@ -44,6 +45,8 @@ pub(crate) struct Connection {
     pub(crate) as_groups: Vec<String>,
     /// The namespace in which the guardian is installed.
     pub(crate) installation: String,
+    /// Whether a terminal shows the seconds that have passed. That would overwrite the unfinished lines of a stream.
+    pub(crate) shows_clock: bool,
 }
 
 /// Why no cluster can be used.
@@ -92,8 +95,10 @@ impl Connection {
     /// Runs `body` with a client for the selected cluster.
     pub(crate) fn run<T>(&self, body: impl AsyncFnOnce(Cluster) -> Result<T, Failure>) -> Result<T, Failure> {
         runtime()?.block_on(async {
+            // A credential plugin may ask at the terminal, so the clock starts afterwards.
             let (client, name) = self.open(Patience::COMMAND).await?;
-            body(Cluster { client: repeating(client), name, installation: self.installation.clone() }).await
+            let command = Box::pin(body(Cluster { client: repeating(client), name, installation: self.installation.clone() }));
+            if self.shows_clock { with_clock(command).await } else { command.await }
         })
     }
 
@@ -154,7 +159,8 @@ mod tests {
         std::fs::write(&file, text).unwrap();
         let kubeconfig = Some(file.path().to_owned());
         let (as_user, as_groups) = (Some("jane".to_owned()), vec!["ops".to_owned()]);
-        let connection = Connection { context: None, kubeconfig, as_user, as_groups, installation: String::new() };
+        let connection =
+            Connection { shows_clock: false, context: None, kubeconfig, as_user, as_groups, installation: String::new() };
         let config = connection.login(Patience::COMMAND).await.unwrap().config;
         assert_eq!(config.auth_info.impersonate.as_deref(), Some("jane"));
         assert_eq!(config.auth_info.impersonate_groups, Some(vec!["ops".to_owned()]));

@@ -123,7 +123,8 @@ fn unanswered(pod: &Pod) -> Failure {
         .into()
 }
 
-async fn is_primary(set: &Set, policy: &Policy, pod: &Pod) -> Option<bool> {
+/// What the policy's command `role` says about a pod. `None` if it cannot be asked.
+pub(crate) async fn is_primary(set: &Set, policy: &Policy, pod: &Pod) -> Option<bool> {
     if !is_running(pod) {
         return None;
     }

@@ -2,6 +2,7 @@
 
 use std::fmt::{self, Display, Formatter};
 use std::io::IsTerminal as _;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 /// Writes a line to standard error. If that is closed or full, the command continues.
@@ -32,6 +33,27 @@ pub(crate) struct Progress {
 /// Time after which something is shown.
 const PATIENCE: Duration = Duration::from_secs(2);
 
+/// Whether a [`Progress`] has shown something since [`with_clock`] has last looked.
+static HAS_SHOWN: AtomicBool = AtomicBool::new(false);
+
+/// Runs a command, and shows on a terminal the seconds that have passed, unless the command shows its own progress.
+pub(crate) async fn with_clock<T>(command: impl Future<Output = T>) -> T {
+    let mut clock = Progress::start();
+    let tick = async {
+        loop {
+            tokio::time::sleep(PATIENCE).await;
+            if !HAS_SHOWN.load(Ordering::Relaxed) {
+                clock.tick();
+            }
+            HAS_SHOWN.store(false, Ordering::Relaxed);
+        }
+    };
+    tokio::select! {
+        result = command => result,
+        never = tick => never,
+    }
+}
+
 impl Progress {
     pub(crate) fn start() -> Self {
         Self { started: Instant::now(), shown: false, reported: Duration::ZERO }
@@ -51,6 +73,7 @@ impl Progress {
         if self.started.elapsed() >= PATIENCE && std::io::stderr().is_terminal() {
             anstream::eprint!("\r\u{1b}[K{what}");
             self.shown = true;
+            HAS_SHOWN.store(true, Ordering::Relaxed);
         }
     }
 

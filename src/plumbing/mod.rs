@@ -25,6 +25,7 @@ pub(crate) mod copy;
 pub(crate) mod emptied;
 pub(crate) mod exec;
 pub(crate) mod failure;
+pub(crate) mod in_force;
 pub(crate) mod isolation;
 pub(crate) mod ledger;
 pub(crate) mod manifests;

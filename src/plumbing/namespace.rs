@@ -75,6 +75,24 @@ pub(crate) async fn enable(cluster: &Cluster, namespace: &str, dry_run: bool) ->
     label(cluster, namespace, true, dry_run).await
 }
 
+/// Like [`enable`], but a tenant needs no right to enable a namespace that is enabled already.
+pub(crate) async fn ensure_enabled(cluster: &Cluster, namespace: &str) -> Result<(), Failure> {
+    match enable(cluster, namespace, false).await {
+        Err(error) if error.code() == Some(403) && !is_enabled(cluster, namespace).await? => Err(format!(
+            "you may not enable the namespace {namespace}. Ask an administrator to run `guardian enable {namespace}`"
+        )
+        .into()),
+        Err(error) if error.code() == Some(403) => Ok(()),
+        enabled => enabled,
+    }
+}
+
+/// Whether a namespace has the label and the RoleBinding.
+pub(crate) async fn is_enabled(cluster: &Cluster, namespace: &str) -> Result<bool, Failure> {
+    let binding: Option<RoleBinding> = cluster.find(namespace, CONTROLLER).await?;
+    Ok(cluster.namespace(namespace).await?.enabled && binding.is_some_and(|binding| is_for(&binding, &cluster.installation)))
+}
+
 /// An existing class stays as it is, so an administrator can choose another value.
 async fn create_priority_class(cluster: &Cluster, post: &PostParams) -> Result<(), Failure> {
     let classes = Api::<PriorityClass>::all(cluster.client.clone());

@@ -10,13 +10,15 @@ use guardian_core::ledger::{Ledger, State};
 use guardian_core::names;
 use guardian_core::policy::Policy;
 use guardian_core::request::{Progress, Requester};
-use guardian_objects::StatefulSet;
+use guardian_objects::{Pod, StatefulSet};
+use kube::api::{DeleteParams, Preconditions};
+use serde_json::Value;
 
-use super::cluster::Cluster;
+use super::cluster::{Cluster, call};
 use super::failure::Failure;
-use super::ledger;
 use super::settled::View;
 use super::wait::{self, Found, Wait};
+use super::{in_force, ledger};
 
 /// Argo CD usually restores what is in Git within a few seconds. Flux does so at its next interval, for which no command waits.
 const SELF_HEAL: Wait = Wait::within(Duration::from_secs(15));
@@ -117,7 +119,7 @@ impl Set {
 
     /// The approved policy that guards it.
     pub(crate) async fn policy(&self, view: &SetView) -> Result<Arc<Policy>, Failure> {
-        let approvals = self.cluster.known_approvals().await?;
+        let approvals = in_force::approvals(&self.cluster, &self.namespace).await?;
         let (policies, _) = self.cluster.stored_policies(&self.namespace, approvals).await?;
         match view.guard(&policies) {
             Guard::Policy(policy, _) => Ok(policy),
@@ -129,9 +131,29 @@ impl Set {
         }
     }
 
-    /// The guardian's image: the named one, or that of the installation.
+    /// The guardian's image: the named one, that of the installation, or for a tenant who cannot see that, the one in the template.
     pub(crate) async fn image(&self, named: Option<&str>) -> Result<String, Failure> {
-        self.cluster.image_or(named).await
+        let written = self.object.pod_spec().init_containers().iter().find(|init| init.name() == names::INIT);
+        self.cluster.image_or(named).await.or_else(|error| written.map(|init| init.image().to_owned()).ok_or(error))
+    }
+
+    /// Applies a merge patch, and returns the changed StatefulSet. `None` if it has changed since the version that the patch names.
+    pub(crate) async fn merge(&self, change: &Value) -> Result<Option<StatefulSet>, Failure> {
+        match self.cluster.merge(&self.namespace, self.name(), change, self.is_dry_run).await {
+            Err(error) if error.code() == Some(409) => Ok(None),
+            changed => changed.map(Some),
+        }
+    }
+
+    /// Deletes a pod, unless another one has taken its name.
+    pub(crate) async fn delete_pod(&self, pod: &Pod) -> Result<(), Failure> {
+        let params =
+            DeleteParams::default().preconditions(Preconditions { uid: Some(pod.uid().to_owned()), resource_version: None });
+        let api = self.cluster.api_for::<Pod>(&self.namespace);
+        match call(format!("delete the pod {}", pod.name()), api.delete(pod.name(), &params)).await {
+            Err(error) if !matches!(error.code(), Some(404 | 409)) => Err(error),
+            _ => Ok(()),
+        }
     }
 
     /// The caller, for the history.

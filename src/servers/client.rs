@@ -52,7 +52,8 @@ mod tests {
         std::fs::write(&file, format!("current-context: c\n{cluster}\ncontexts: [{{name: c, context: {{cluster: k}}}}]"))
             .unwrap();
         let (kubeconfig, installation) = (Some(file.path().to_owned()), String::new());
-        let connection = Connection { context: None, kubeconfig, as_user: None, as_groups: Vec::new(), installation };
+        let connection =
+            Connection { shows_clock: false, context: None, kubeconfig, as_user: None, as_groups: Vec::new(), installation };
         client(&connection, Retries::Caller).await.unwrap()
     }
 

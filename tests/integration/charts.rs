@@ -139,7 +139,13 @@ fn any_set_that_is_named_or_alone_gets_a_policy_without_scripts_whose_comments_c
     let alone = guardian(&["new", "-f", "-"], &search);
     assert_eq!(alone.code, Some(0));
     assert_eq!(guardian(&["new", "-f", "-", "search"], &format!("{search}---\n{web}")).stdout, alone.stdout);
-    for wanted in ["statefulSets: [search]", "strategy: guarded", "deletion: deny", "protects neither a PVC nor the namespace"] {
+    assert!(!alone.stdout.contains("deletion: deny"), "`helm uninstall` would fail halfway");
+    for wanted in [
+        "statefulSets: [search]",
+        "strategy: guarded",
+        "priorityClassName: stateful-guardian-database",
+        "protects neither a PVC nor the namespace",
+    ] {
         assert!(alone.stdout.contains(wanted), "{wanted}\n{}", alone.stdout);
     }
     let mut switched_on = ["rules", "-", "  ", "tasks", "role", "hooks", "inspect", "metrics", "traffic"]

@@ -5,6 +5,7 @@ mod dashboard;
 mod decisions;
 mod drill;
 mod history;
+mod leaving;
 mod logs;
 mod restarts;
 mod run;
@@ -310,7 +311,7 @@ fn eject_takes_out_what_was_written_after_the_namespace_is_opted_out() {
     }
     assert!(done.stdout.contains("StatefulSet two: ") && done.stdout.contains("1 pod is restarted"), "{}", done.stdout);
     let again = world.guardian(&["disable", "shop", "--eject"]);
-    assert!(again.code == Some(0) && again.stdout.contains("no StatefulSet in shop"), "{}{}", again.stdout, again.stderr);
+    assert!(again.code == Some(0) && again.stdout.contains("no pod template in shop"), "{}{}", again.stdout, again.stderr);
 }
 
 #[test]

@@ -6,6 +6,7 @@ pub mod adopt;
 pub mod controller_version;
 pub mod emptied;
 pub mod first_restart;
+pub mod leaving;
 pub mod outage;
 pub mod password;
 pub mod replace;
@@ -13,6 +14,7 @@ pub mod restart_order;
 pub mod shutdown;
 pub mod snapshot;
 pub mod start;
+pub mod trial_pod;
 pub mod update;
 
 use guardian_objects::StatefulSet;

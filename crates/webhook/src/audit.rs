@@ -1,15 +1,14 @@
 //! The audit trail: one JSON line per decision on standard output.
 //!
 //! Admission never waits for a slow pipe. Lines go through a buffer of limited size to a writer thread; lines that do not fit are
-//! dropped, and the next one that does says how many. A line contains only names, never values of environment variables, Secrets or
-//! scripts.
+//! dropped, and the next one that does says how many. A line never contains values of environment variables, Secrets or scripts.
 
 use std::io::Write;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use guardian_cluster::registered::counter;
-use guardian_core::admission::{Decision, Reason, Review, Verb, Verdict};
+use guardian_core::admission::{Decision, Edit, Reason, Review, Verb, Verdict};
 use jiff::Timestamp;
 use prometheus::{IntCounter, Registry};
 use serde::Serialize;
@@ -59,6 +58,12 @@ pub struct Line<'a> {
     pub revision: Option<&'a str>,
     /// Names of the changes.
     pub changes: &'a [&'static str],
+    /// The fields that the user has changed.
+    #[serde(skip_serializing_if = "<[Edit]>::is_empty")]
+    pub edits: &'a [Edit],
+    /// Number of further fields that the user has changed.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub more_edits: u64,
     /// Warnings for the user.
     pub warnings: &'a [String],
     /// The message of a denial.
@@ -135,6 +140,8 @@ impl Audit {
             policy: verdict.policy.as_ref().map(|(name, _)| name.as_str()),
             revision: verdict.policy.as_ref().map(|(_, revision)| revision.as_str()),
             changes: &verdict.changes,
+            edits: &verdict.edits.listed,
+            more_edits: verdict.edits.unlisted as u64,
             warnings: &verdict.warnings,
             message: match &verdict.decision {
                 Decision::Denied { message, .. } => Some(message),

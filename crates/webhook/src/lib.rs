@@ -23,7 +23,7 @@ use std::time::{Duration, Instant};
 use audit::Audit;
 use denials::Denials;
 use guardian_cluster::registered::{counters, histograms};
-use guardian_core::admission::{self, ClusterFacts, Reason, Review, Settings, Verdict};
+use guardian_core::admission::{self, ClusterFacts, Reason, Review, Settings, Verb, Verdict};
 use guardian_core::policy::Approval;
 use hyper::StatusCode;
 use hyper::body::Bytes;
@@ -146,7 +146,7 @@ impl Webhook {
         let Err(error) = self.store.record(approval, call.now, call.deadline).await else { return verdict };
         let message = format!("the approval of policy {} could not be recorded, so it is not stored: {error}", approval.policy);
         let denied = Verdict::deny(Reason::NotRecorded, 503, message);
-        Verdict { policy: verdict.policy, ..denied }
+        Verdict { policy: verdict.policy, edits: verdict.edits, ..denied }
     }
 
     fn record(&self, review: &Review<'_>, verdict: &Verdict, now: Timestamp, started: Instant, is_late: bool) {
@@ -198,7 +198,8 @@ impl Handler for Webhook {
         if !called.is_for(&review) {
             return Answer::error(StatusCode::BAD_REQUEST, "this path is for reviews of other resources");
         }
-        let limit = if review.resource.plural == "configmaps" { POLICY_REVIEW_LIMIT } else { REVIEW_LIMIT };
+        let is_policy_change = review.resource.plural == "configmaps" && review.verb != Verb::Delete;
+        let limit = if is_policy_change { POLICY_REVIEW_LIMIT } else { REVIEW_LIMIT };
         let call = Call {
             kind: called.kind,
             review: &review,

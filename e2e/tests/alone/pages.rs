@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use guardian_core::names;
 use guardian_e2e::page::{WITH_REDIS, read, root, typed};
-use guardian_e2e::{Failure, Namespace, Outcome, guardian, guardian_started, namespace, node, shell, whole_policy};
+use guardian_e2e::{Failure, Namespace, Outcome, guardian_started, namespace, node, shell, whole_policy};
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::ListParams;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
@@ -106,7 +106,6 @@ impl Reader<'_> {
             ("node-1", &drained),
             ("redis:7.4", "redis:7"),
             ("20261121-120000", &self.snapshot),
-            ("--eject", "--eject --yes"), // there is no terminal to ask on
         ];
         let line = own.iter().fold(line.to_owned(), |line, (theirs, own)| line.replace(theirs, own));
         if line.contains("dashboard") {
@@ -118,9 +117,6 @@ impl Reader<'_> {
         }
         if line.contains("copy.yaml") {
             self.ns.kubectl.run(&["delete", "statefulset", "redis-copy", "--ignore-not-found"]).await?.ok()?;
-        }
-        if line.starts_with("guardian disable") {
-            guardian(&["enable", &self.ns.name]).await?.ok()?;
         }
         let done = done?;
         if line.starts_with("guardian scan") {

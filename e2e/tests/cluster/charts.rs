@@ -7,7 +7,7 @@ use std::time::Duration;
 use guardian_core::names;
 use guardian_e2e::drill::Drill;
 use guardian_e2e::page::{read, typed};
-use guardian_e2e::{Failure, Outcome, eventually, guardian, installation, is_guarded, namespace, shell};
+use guardian_e2e::{Failure, Outcome, eventually, guardian, installation, is_guarded, namespace, shell, shell_within};
 use serde_json::{Value, json};
 
 fn in_repository(path: &str) -> String {
@@ -74,7 +74,7 @@ async fn a_policy_is_checked_in_pods_that_are_not_guarded() -> Outcome {
 #[tokio::test]
 async fn a_running_database_is_guarded_as_the_page_says_and_keeps_its_data() -> Outcome {
     let folder = tempfile::tempdir().map_err(|error| Failure::Run("a folder".to_owned(), error))?;
-    namespace::not_enabled("release", async |ns| {
+    namespace::not_enabled_within("release", Duration::from_mins(8), async |ns| {
         ns.kubectl.apply(Path::new(&in_repository("examples/redis-basic/statefulset.yaml"))).await?.ok()?;
         let pods = [ns.ready("redis-0").await?, ns.ready("redis-1").await?];
         let redis = async |command: &str| {
@@ -83,9 +83,8 @@ async fn a_running_database_is_guarded_as_the_page_says_and_keeps_its_data() -> 
         };
         redis("set order 7").await?;
         for line in typed(&read("docs/charts.md")?).iter().filter(|line| !line.starts_with("helm ")) {
-            shell(folder.path(), &line.replace("guard -n", "guard --yes -n").replace("cache", "redis").replace("shop", &ns.name))
-                .await?
-                .ok()?;
+            let line = line.replace("guard -n", "guard --yes -n").replace("cache", "redis").replace("shop", &ns.name);
+            shell_within(folder.path(), &line, Duration::from_mins(4)).await?.ok()?;
         }
         for pod in &pods {
             ns.replaced(pod).await?;

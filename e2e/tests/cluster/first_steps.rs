@@ -59,6 +59,7 @@ async fn a_release_is_scanned_and_then_guarded_by_a_command_that_is_killed_and_r
 
         // Dropping the process kills it.
         let first = guardian_started(&["guard", "--yes", "-n", &ns.name, "db-primary"])?;
+        until_restart_begins(ns, "db-read").await?;
         ns.replaced(&old[0]).await?;
         drop(first);
         until_status(ns, "db-read", "guardian guard -n").await?;
@@ -75,6 +76,13 @@ async fn a_release_is_scanned_and_then_guarded_by_a_command_that_is_killed_and_r
         Ok(())
     })
     .await
+}
+
+/// Before its first restart, `guard` checks each pod, and tries the guardian's image on each node.
+async fn until_restart_begins(ns: &Namespace, set: &str) -> Outcome {
+    let annotation = r"{.metadata.annotations.stateful-guardian\.io/first-restart}";
+    let wait = format!("kubectl -n {} wait --timeout=5m --for='jsonpath={annotation}=0' statefulset/{set}", ns.name);
+    shell_within(Path::new("."), &wait, WITHIN).await?.ok().map(drop)
 }
 
 /// Runs a command of the guardian, in which `NS` stands for the namespace.
@@ -154,6 +162,7 @@ async fn eject_leaves_no_partition_of_an_interrupted_guard() -> Outcome {
         ns.kubectl.apply_objects(&redis("db", 3, "secret", &["--appendonly", "yes"], &Value::Null)).await?;
         let old = [ns.ready("db-0").await?, ns.ready("db-2").await?];
         let first = guardian_started(&["guard", "--yes", "-n", &ns.name, "db"])?;
+        until_restart_begins(ns, "db").await?;
         ns.replaced(&old[1]).await?;
         drop(first);
         run(ns, "disable NS --eject --yes").await?.ok()?;

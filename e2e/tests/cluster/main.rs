@@ -24,6 +24,7 @@ mod guards;
 mod hand_overs;
 mod hardened;
 mod inspection;
+mod leaving;
 mod lives;
 mod lost_data;
 mod members;

@@ -34,6 +34,6 @@ pub(in crate::cli) struct ClusterFlags {
 
 impl From<ClusterFlags> for Connection {
     fn from(ClusterFlags { context, kubeconfig, as_user, as_groups, installation }: ClusterFlags) -> Self {
-        Self { context, kubeconfig, as_user, as_groups, installation }
+        Self { context, kubeconfig, as_user, as_groups, installation, shows_clock: false }
     }
 }

@@ -1,5 +1,6 @@
 //! A line of the audit trail, and the filter for them.
 
+use guardian_core::admission::Edit;
 use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::Value;
@@ -46,6 +47,10 @@ pub(crate) struct Fields {
     pub(crate) warnings: Vec<String>,
     #[serde(default)]
     pub(crate) changes: Vec<String>,
+    #[serde(default)]
+    pub(crate) edits: Vec<Edit>,
+    #[serde(default)]
+    pub(crate) more_edits: u64,
     #[serde(default)]
     pub(crate) dropped: u64,
     #[serde(default)]

@@ -19,12 +19,13 @@ const MUTATING: [&str; 4] = [
     "services.stateful-guardian.io",
     "volumes.stateful-guardian.io",
 ];
-const VALIDATING: [&str; 5] = [
+const VALIDATING: [&str; 6] = [
     "policies.stateful-guardian.io",
     "guards.stateful-guardian.io",
     "evictions.stateful-guardian.io",
     "updates.stateful-guardian.io",
     "namespaces.stateful-guardian.io",
+    "policy-deletions.stateful-guardian.io",
 ];
 
 /// The CA that the API server trusts for a webhook; or what is wrong, and what to do about it.

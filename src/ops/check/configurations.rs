@@ -28,7 +28,7 @@ const FAIL: &str = "Fail";
 const STATEFUL_SETS: &str = "statefulsets.stateful-guardian.io";
 
 /// What the API server asks each webhook about.
-const REQUESTS: [(&str, &str); 9] = [
+const REQUESTS: [(&str, &str); 10] = [
     (STATEFUL_SETS, "changes of StatefulSets"),
     ("scales.stateful-guardian.io", "changes of replicas"),
     ("guards.stateful-guardian.io", "changes and deletions of StatefulSets, and deletions of PVCs"),
@@ -37,6 +37,7 @@ const REQUESTS: [(&str, &str); 9] = [
     ("services.stateful-guardian.io", "changes of Services"),
     ("volumes.stateful-guardian.io", "new PVCs of StatefulSets"),
     ("namespaces.stateful-guardian.io", "changes and deletions of namespaces"),
+    ("policy-deletions.stateful-guardian.io", "deletions of policies"),
     (POLICY_WEBHOOK, "policies"),
 ];
 

@@ -22,6 +22,7 @@ use crate::ops::new::stored;
 use crate::plumbing::cluster::Cluster;
 use crate::plumbing::exec::{self, Direct};
 use crate::plumbing::failure::Failure;
+use crate::plumbing::in_force;
 use crate::plumbing::manifests;
 use crate::plumbing::preflight;
 use crate::plumbing::schedules;
@@ -98,7 +99,7 @@ pub(crate) async fn examine(set: &Set, policy: &Policy) -> Result<Examination, F
 
 /// The policy's commands run with the caller's permissions, so a policy that nobody has approved must not count.
 pub(crate) async fn approved_policies(cluster: &Cluster, namespace: &str) -> Result<Vec<Policy>, Failure> {
-    let approvals = cluster.known_approvals().await.map_err(|error| format!("{error}. Name the policy with -f"))?;
+    let approvals = in_force::approvals(cluster, namespace).await.map_err(|error| format!("{error}. Name the policy with -f"))?;
     let (stored, _) = cluster.stored_policies(namespace, approvals).await?;
     Ok(stored.in_force().remove(namespace).unwrap_or_default().values().map(|policy| Policy::clone(policy)).collect())
 }

@@ -59,7 +59,7 @@ pub(crate) async fn eject(cluster: &Cluster, namespace: &str, set: &StatefulSet)
     NOTICED.poll(|_| (), end_restart).await?.or_fail(|_| changing.to_owned())
 }
 
-async fn restore_template(cluster: &Cluster, namespace: &str, mut set: StatefulSet) -> Result<(), Failure> {
+pub(in crate::ops) async fn restore_template(cluster: &Cluster, namespace: &str, mut set: StatefulSet) -> Result<(), Failure> {
     let name = set.name().to_owned();
     let mut before = set.object_meta();
     let mut conflicts = 0;

@@ -6,7 +6,6 @@ use guardian_core::names;
 use guardian_core::pinned::{self, Pin, Selector};
 use guardian_core::switching::{Switch, usual_selector};
 use guardian_objects::{Pod, Service, StatefulSet, sends_to};
-use kube::api::ListParams;
 use serde_json::Value;
 
 use crate::plumbing::cluster::Cluster;
@@ -35,10 +34,23 @@ fn selector(service: &Service) -> Selector {
     usual_selector(Switch::of(&service.annotations()).as_ref(), service.selector())
 }
 
+/// Whether a Service may be pointed at a replica.
+#[derive(Clone, Copy)]
+pub(crate) enum Consent {
+    Given,
+    /// The user would have to add this flag.
+    Needs(&'static str),
+}
+
 /// Runs `switchover` where a restored Service would lead to a replica. If the first pod does not become the primary, that is an
-/// error, or a warning with `yes`.
-pub(crate) async fn hand_back(cluster: &Cluster, namespace: &str, dry_run: bool, yes: bool) -> Result<(), Failure> {
-    let services: Vec<Service> = cluster.read_all("Services", namespace, &ListParams::default()).await?;
+/// error, or a warning with consent.
+pub(crate) async fn hand_back(
+    cluster: &Cluster,
+    namespace: &str,
+    services: &[Service],
+    dry_run: bool,
+    consent: Consent,
+) -> Result<(), Failure> {
     if services.iter().all(|service| moved_back(service).is_none()) {
         return Ok(());
     }
@@ -56,9 +68,9 @@ pub(crate) async fn hand_back(cluster: &Cluster, namespace: &str, dry_run: bool,
             continue;
         }
         let problem = format!("{pod} does not have the role {role}, so Service {service} would accept no writes");
-        if !yes {
+        if let Consent::Needs(flag) = consent {
             return Err(format!(
-                "{problem}. The namespace stays enabled: check {pod} with `guardian status -n {namespace} {set}`, or add --yes to go on"
+                "{problem}. The database stays guarded: check {pod} with `guardian status -n {namespace} {set}`, or add {flag} to go on"
             )
             .into());
         }

@@ -2,7 +2,7 @@
 
 use guardian_core::draft::{self, Objects, Wishes};
 use guardian_core::policy::{self, Policy};
-use guardian_core::recognition;
+use guardian_core::request::first_restart;
 use guardian_objects::{ConfigMap, Object, StatefulSet, of_kind};
 
 use super::member::Member;
@@ -17,11 +17,9 @@ pub(super) async fn members(named: &Set, grow_to: Option<u64>, shell: &str) -> R
     let Set { cluster, namespace, .. } = named;
     let stored = stored::objects(cluster, namespace).await?;
     let around: Vec<&Object> = stored.iter().collect();
-    let group = recognition::group(&named.object, &around);
-    let names = if group.is_empty() { vec![named.name()] } else { group };
     let approved = check::approved_policies(cluster, namespace).await.unwrap_or_default();
     let mut members = Vec::new();
-    for name in names {
+    for name in stored::database_of(&named.object, &around) {
         let set = Set::open(cluster, namespace, name).await?;
         let listed = of_kind::<StatefulSet>(&stored).find(|listed| listed.name() == name);
         let objects = Objects::new(listed.unwrap_or(&set.object), around.clone());
@@ -30,7 +28,7 @@ pub(super) async fn members(named: &Set, grow_to: Option<u64>, shell: &str) -> R
             Some(Err(_)) if name != named.name() => None,
             rules => rules.transpose()?,
         };
-        let member = if let Some((policy, _)) = Policy::choose_for(&approved, &set.object) {
+        let member = if let Some((policy, _)) = Policy::choose_for(&approved, &first_restart::included(&set.object)) {
             require_growth(policy, grow_to, growth_rules.as_deref())?;
             let policy = policy.clone();
             Member::new(set, policy, None)

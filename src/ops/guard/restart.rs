@@ -7,12 +7,12 @@ use guardian_cluster::revision::REVISION;
 use guardian_core::guard_status;
 use guardian_core::names;
 use guardian_core::request::first_restart::{self, Step};
+use guardian_core::request::{leaving, trial_pod};
 use guardian_objects::{Pod, StatefulSet};
 use jiff::SignedDuration;
-use kube::api::{DeleteParams, Patch, PatchParams, Preconditions};
-use serde_json::{Value, json};
 
 use super::member::Member;
+use super::trial;
 use crate::plumbing::cluster::call;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::now;
@@ -23,9 +23,17 @@ use crate::plumbing::wait::{self, Found, Wait};
 /// How long the webhook may take to learn of a new policy.
 const POLICY_KNOWN: Wait = Wait::within(Duration::from_secs(30));
 
+/// How long the pods may take to be ready again after the change was taken back.
+const TAKEN_BACK: Duration = Duration::from_mins(15);
+
 /// Whether the pods of a StatefulSet still have to restart.
 pub(crate) fn is_needed(set: &Set) -> bool {
-    guard_status::record(&set.object).is_none() || has_begun(set)
+    !is_written(&set.object) || has_begun(set)
+}
+
+/// Whether the template has the guardian's part, and no command has begun to remove it.
+fn is_written(set: &StatefulSet) -> bool {
+    guard_status::record(set).is_some() && set.annotation(names::UNGUARDED).is_none()
 }
 
 /// Whether an earlier command has begun the restart, and has not ended it.
@@ -35,68 +43,123 @@ pub(crate) fn has_begun(set: &Set) -> bool {
 
 /// Whether this pod still has to restart.
 pub(super) fn is_left(set: &Set, ordinal: u32, pod: &Pod) -> bool {
-    let is_written = guard_status::record(&set.object).is_some();
-    let is_done = is_written && set.object.present_revision().is_some_and(|latest| pod.label(REVISION) == Some(latest));
+    let is_done =
+        is_written(&set.object) && set.object.present_revision().is_some_and(|latest| pod.label(REVISION) == Some(latest));
     is_needed(set) && !is_done && first_restart::reaches(&set.object, ordinal)
+}
+
+/// Proves that guarded pods can start on the nodes of this StatefulSet. No pod is restarted yet.
+pub(super) async fn try_out(member: &Member, report: &mut impl FnMut(&str)) -> Result<(), Failure> {
+    let set = member.set.reread().await?;
+    if is_written(&set.object) {
+        return Ok(());
+    }
+    let guarded = until_webhook_writes(&set.clone().with_dry_run(true)).await?;
+    match trial::on_each_node(&set, &guarded, report).await? {
+        Some(obstacle) => {
+            // Otherwise, the next change of the template would stop the database.
+            set.merge(&leaving::exclude(&set.object)).await?;
+            Err(format!("{obstacle}. No pod was restarted, and {}", until_repeated(&set)).into())
+        }
+        None => Ok(()),
+    }
 }
 
 pub(super) async fn pods(member: &Member, report: &mut impl FnMut(&str)) -> Result<(), Failure> {
     if !is_needed(&member.set.reread().await?) {
         return Ok(());
     }
-    let is_guarded = POLICY_KNOWN.poll(|_| {}, async || begin(&member.set).await).await?;
-    is_guarded.or_fail(|_| {
-        let set = format!("-n {} {}", member.set.namespace, member.set.name());
-        format!(
-            "the webhook does not guard StatefulSet {}, so no pod was restarted: `guardian explain {set}` says why",
-            member.set.name()
-        )
-    })?;
+    until_webhook_writes(&member.set).await?;
     wait::follow(report, async || step(member).await).await
 }
 
+/// Returns the StatefulSet with the guardian's part.
+async fn until_webhook_writes(set: &Set) -> Result<StatefulSet, Failure> {
+    POLICY_KNOWN.poll(|_| {}, async || begin(set).await).await?.or_fail(|_| {
+        let name = set.name();
+        let explain = format!("guardian explain -n {} {name}", set.namespace);
+        format!("the webhook does not guard StatefulSet {name}, so no pod was restarted: `{explain}` says why")
+    })
+}
+
 /// Changes the template, but only after a dry run has shown that the webhook writes into it.
-async fn begin(set: &Set) -> Result<Found<()>, Failure> {
+async fn begin(set: &Set) -> Result<Found<StatefulSet>, Failure> {
     let set = set.reread().await?;
-    if guard_status::record(&set.object).is_some() {
-        return Ok(Found::Done(()));
+    if is_written(&set.object) {
+        return Ok(Found::Done(set.object));
     }
     let change = first_restart::begin(&set.object, &now().to_string());
-    for is_dry_run in [true, false] {
-        let changed = patch(&set, &change, is_dry_run).await?;
-        if changed.is_none_or(|changed| guard_status::record(&changed).is_none()) {
-            return Ok(Found::when(false));
-        }
+    let mut changed = set.clone().with_dry_run(true).merge(&change).await?.filter(is_written);
+    if changed.is_some() && !set.is_dry_run {
+        changed = set.merge(&change).await?.filter(is_written);
     }
-    Ok(Found::Done(()))
+    Ok(changed.map_or(Found::Pending(String::new()), Found::Done))
 }
 
 async fn step(member: &Member) -> Result<Found<()>, Failure> {
     let set = &member.set;
     let view = member.set.view().await?;
-    let name = |ordinal| names::pod(set.name(), ordinal);
-    let pods = view.pods.iter().map(|(ordinal, pod)| (*ordinal, facts(member, &view, *ordinal, pod))).collect();
-    match first_restart::next(&view.set, &pods) {
-        Step::Wait(why) => Ok(Found::Pending(why)),
-        Step::Lower { partition, .. } => {
-            patch(set, &first_restart::with_partition(&view.set, partition), false).await.map(|_| Found::when(false))
-        }
-        Step::Delete(ordinal) => {
-            let uid = view.pods.get(&ordinal).map(|pod| pod.uid().to_owned());
-            let preconditions = Preconditions { uid, resource_version: None };
-            let api = set.cluster.api_for::<Pod>(&set.namespace);
-            let params = DeleteParams::default().preconditions(preconditions);
-            call(format!("delete the pod {}", name(ordinal)), api.delete(&name(ordinal), &params))
-                .await
-                .map(|_| Found::when(false))
-        }
-        Step::End => end(set, &view.set).await,
+    if let Some(obstacle) = view.pods.values().filter(|pod| is_updated(&view, pod)).find_map(trial_pod::obstacle) {
+        take_back(set).await?;
+        return Err(format!("{obstacle}. The change is taken back, and {}", until_repeated(set)).into());
     }
+    let pods = view.pods.iter().map(|(ordinal, pod)| (*ordinal, facts(member, &view, *ordinal, pod))).collect();
+    take(first_restart::next(&view.set, &pods), set, &view).await
+}
+
+/// Carries out one step of a restart.
+pub(in crate::ops) async fn take(step: Step, set: &Set, view: &View) -> Result<Found<()>, Failure> {
+    match step {
+        Step::Wait(why) => return Ok(Found::Pending(why)),
+        Step::Lower { partition, .. } => drop(set.merge(&first_restart::with_partition(&view.set, partition)).await?),
+        Step::Delete(ordinal) => {
+            if let Some(pod) = view.pods.get(&ordinal) {
+                set.delete_pod(pod).await?;
+            }
+        }
+        Step::End => return end(set, &view.set).await,
+    }
+    Ok(Found::when(false))
+}
+
+/// Restores the user's template and partition, and waits until the pods that were stuck in the guardian's part are ready without it.
+async fn take_back(set: &Set) -> Result<(), Failure> {
+    let advance = async || {
+        let view = set.view().await?;
+        if view.is_guarded() {
+            let earlier = view.pods.values().find(|pod| pod.label(names::GUARDED).is_none());
+            set.merge(&leaving::take_back(&view.set, earlier)).await?;
+            return Ok(Found::Pending("the template still has the guardian's part".to_owned()));
+        }
+        if first_restart::unfinished(&view.set).is_some() {
+            end(set, &view.set).await?;
+            return Ok(Found::Pending("the partition is not restored".to_owned()));
+        }
+        let is_stuck = |pod: &&Pod| pod.label(names::GUARDED).is_some() && leaving::is_down(pod);
+        for pod in view.pods.values().filter(is_stuck).filter(|_| view.set.present_revision().is_some()) {
+            set.delete_pod(pod).await?;
+        }
+        let is_up = |ordinal: &u32| view.pods.get(ordinal).is_some_and(|pod| pod.is_ready() && !pod.is_deleted());
+        let down = view.set.ordinals().find(|ordinal| !is_up(ordinal));
+        Ok(down.map_or(Found::Done(()), |ordinal| Found::Pending(format!("{} is not ready", names::pod(set.name(), ordinal)))))
+    };
+    let name = set.name();
+    let taken_back = wait::until("the database without the guardian", TAKEN_BACK, advance).await;
+    taken_back.map_err(|error| format!("{error}. `guardian unguard -n {} {name}` goes on with that", set.namespace).into())
+}
+
+fn until_repeated(set: &Set) -> String {
+    format!("StatefulSet {} is excluded from its policy until you repeat this command", set.name())
+}
+
+/// Whether a pod has the present template of its StatefulSet.
+pub(in crate::ops) fn is_updated(view: &View, pod: &Pod) -> bool {
+    pod.label(REVISION) == Some(view.set.update_revision())
 }
 
 /// Restores the user's partition, unless the StatefulSet has changed since it was `stored` like this.
 pub(in crate::ops) async fn end(set: &Set, stored: &StatefulSet) -> Result<Found<()>, Failure> {
-    let Some(changed) = patch(set, &first_restart::end(stored), false).await? else { return Ok(Found::when(false)) };
+    let Some(changed) = set.merge(&first_restart::end(stored)).await? else { return Ok(Found::when(false)) };
     // Otherwise a server-side apply that changes the partition would be refused.
     let api = set.cluster.api_for::<StatefulSet>(&set.namespace);
     let metadata = changed.object_meta();
@@ -105,7 +168,7 @@ pub(in crate::ops) async fn end(set: &Set, stored: &StatefulSet) -> Result<Found
 }
 
 fn facts(member: &Member, view: &View, ordinal: u32, pod: &Pod) -> first_restart::Pod {
-    let is_updated = pod.label(REVISION) == Some(view.set.update_revision());
+    let is_updated = is_updated(view, pod);
     let unsettled = if pod.is_deleted() {
         Some("is stopping".to_owned())
     } else if pod.is_ready() {
@@ -114,16 +177,6 @@ fn facts(member: &Member, view: &View, ordinal: u32, pod: &Pod) -> first_restart
         Some("is not ready".to_owned())
     };
     first_restart::Pod { is_updated, is_primary: member.primaries().contains(&pod.name()), unsettled }
-}
-
-/// Returns `None` if the StatefulSet has changed since it was read.
-async fn patch(set: &Set, change: &Value, dry_run: bool) -> Result<Option<StatefulSet>, Failure> {
-    let api = set.cluster.api_for::<StatefulSet>(&set.namespace);
-    let params = PatchParams { dry_run, ..PatchParams::default() };
-    match call(format!("change StatefulSet {}", set.name()), api.patch(set.name(), &params, &Patch::Merge(change))).await {
-        Err(error) if error.code() == Some(409) => Ok(None),
-        changed => changed.map(|changed| Some(StatefulSet::from_json(json!(changed)))),
-    }
 }
 
 /// How long a pod took from its creation until it was ready, if it has been ready ever since.

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use guardian_core::names;
 use guardian_core::stored_sentences::names_newer_key;
+use guardian_core::{names, recognition};
 use guardian_objects::{ConfigMap, Deployment, DisruptionBudget, Job, Object, Service, StatefulSet, Typed, entries};
 use k8s_openapi::api::core::v1;
 use kube::api::{ListParams, ObjectMeta, PostParams};
@@ -22,6 +22,12 @@ pub(in crate::ops) async fn objects(cluster: &Cluster, namespace: &str) -> Resul
         readable::<DisruptionBudget>(cluster, "PodDisruptionBudgets", namespace),
     )?;
     Ok([sets, services, maps, deployments, jobs, budgets].concat())
+}
+
+/// The names of the StatefulSets that form one database with this one, including its own.
+pub(in crate::ops) fn database_of<'o>(set: &'o StatefulSet, around: &[&'o Object]) -> Vec<&'o str> {
+    let group = recognition::group(set, around);
+    if group.is_empty() { vec![set.name()] } else { group }
 }
 
 /// The objects of one kind. A user who may not list them gets a policy all the same, which is chosen with more caution.

@@ -12,7 +12,7 @@
 //! |---|---|
 //! | `review`, `object`, `stateful_set` | what is requested: the request, an object in it, and more of a StatefulSet |
 //! | `facts`, `limits` | what is known about the cluster, and what its namespaces allow |
-//! | `verdict` | what is answered, with all reasons |
+//! | `verdict`, `edit`, `edits` | what is answered, with all reasons, and what the user has changed |
 //! | `rewrite`, `pin` | a StatefulSet: which policy guards it, and whether its template changes at all |
 //! | `fit` | a policy for another database, and warnings of what lint would reject |
 //! | `plan`, `record`, `template`, `strip` | what is written into a template, the record of that, how it is told from the user's part, and the user's part alone |
@@ -31,7 +31,9 @@ mod blocked_start;
 mod data_change;
 mod delay;
 mod digest;
+mod edit;
 mod editor;
+mod edits;
 mod facts;
 mod fit;
 mod fixed_fields;
@@ -63,6 +65,7 @@ mod volumes;
 
 pub(crate) use delay::STATEFUL_SET_CONTROLLER;
 pub use delay::{HAND_OVER, sync_lease, unrecorded};
+pub use edit::{Edit, EditAction, Edits};
 pub use facts::{ClusterFacts, Members, Pod, Revision, Setback, Settings, StoredObject};
 use jiff::Timestamp;
 use json::Json;
@@ -96,7 +99,10 @@ pub fn judge(review: &Review<'_>, facts: &ClusterFacts, settings: &Settings) -> 
         ("v1/Service", "", Verb::Update) => serving::judge(review, facts),
         _ => Verdict::untouched(Reason::NotOurs),
     };
-    verdict.with_short_warnings()
+    // The validation of a delayed scale-in sees only the replicas that have stayed.
+    let is_delayed = matches!(verdict.reason, Reason::MembersLeave | Reason::ShutsDown);
+    let edits = if is_delayed { edits::of(review) } else { Edits::default() };
+    Verdict { edits, ..verdict.with_short_warnings() }
 }
 
 /// A question that [`judge`] will most likely raise. If it is answered first, the review is judged only once.
@@ -131,9 +137,10 @@ pub fn validate(review: &Review<'_>, facts: &ClusterFacts, now: Timestamp) -> Ve
         ("v1/Namespace", "", Verb::Create | Verb::Update) => guard::namespace(review),
         ("v1/Namespace", "", Verb::Delete) => protection::namespace(review, facts),
         ("v1/PersistentVolumeClaim", "", Verb::Delete) => protection::claim(review, facts),
+        ("v1/ConfigMap", "", Verb::Delete) => validate::deletion(review, facts),
         _ => Verdict::untouched(Reason::NotOurs),
     };
-    verdict.with_short_warnings()
+    Verdict { edits: edits::of(review), ..verdict.with_short_warnings() }
 }
 
 /// The selector, as JSON, for the pods of the StatefulSet in a request; `None` if it has no replicas.

@@ -84,7 +84,8 @@ pub(super) fn judge(review: &Review<'_>, facts: &ClusterFacts) -> Verdict {
     if names::is_controller(&review.user) {
         return if old.managed_fields().next().is_some() { keeps_managers(review) } else { Verdict::untouched(Reason::NotOurs) };
     }
-    let rewrite = Rewrite::of(old, new).filter(|it| it.drops_serving || it.pins.is_some());
+    let is_given_back = new.annotations().value_of(names::UNGUARDED).is_some();
+    let rewrite = Rewrite::of(old, new).filter(|it| !is_given_back && (it.drops_serving || it.pins.is_some()));
     let Some(rewrite) = rewrite else { return Verdict::untouched(Reason::NotOurs) };
     let (namespace, name) = (review.namespace.as_ref(), review.name.as_ref());
     let policies = || facts.policies.get(namespace).into_iter().flat_map(BTreeMap::values);

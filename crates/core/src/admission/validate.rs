@@ -15,8 +15,8 @@ pub(super) fn policy(review: &Review<'_>, map: &ConfigMap, facts: &ClusterFacts)
     // An unreadable old object counts as different from the new one.
     let old = review.parsed::<ConfigMap>("oldObject").ok().flatten().filter(is_policy);
     if !is_policy(map) {
-        let leaves = old.and_then(|old| author_may_not(review, &old, facts));
-        return leaves.unwrap_or_else(|| Verdict::untouched(Reason::NotAPolicy));
+        let Some(old) = old else { return Verdict::untouched(Reason::NotAPolicy) };
+        return author_may_not(review, &old, facts).unwrap_or_else(|| ending(Reason::NotAPolicy, review, &old, facts));
     }
     let policy = match policy::parse_map(&map.metadata.name, &map.data, map.binary_data.keys()) {
         Ok(policy) => policy,
@@ -30,6 +30,42 @@ pub(super) fn policy(review: &Review<'_>, map: &ConfigMap, facts: &ClusterFacts)
     verdict.warnings.extend(volumes::warn_of_jumps(&policy, &review.namespace, facts));
     verdict.policy = Some((policy.name, policy.revision));
     verdict
+}
+
+/// Allows the deletion of a policy, and says if its databases need it.
+pub(super) fn deletion(review: &Review<'_>, facts: &ClusterFacts) -> Verdict {
+    match review.parsed::<ConfigMap>("oldObject") {
+        Ok(Some(map)) if is_policy(&map) => ending(Reason::PolicyDeleted, review, &map, facts),
+        Ok(_) => Verdict::untouched(Reason::NotAPolicy),
+        Err(_) => Verdict::untouched(Reason::Unreadable),
+    }
+}
+
+/// The verdict about a request with which this ConfigMap stops being a policy.
+fn ending(reason: Reason, review: &Review<'_>, map: &ConfigMap, facts: &ClusterFacts) -> Verdict {
+    let namespace = review.namespace.as_ref();
+    let verdict = Verdict::untouched(reason);
+    let Some(policy) = facts.policies.get(namespace).and_then(|in_force| in_force.get(&map.metadata.name)) else {
+        return verdict;
+    };
+    let has_successor = shadowing(policy, namespace, facts).is_some();
+    let warnings = if has_successor { Vec::new() } else { warnings_of_deletion(policy, namespace) };
+    Verdict { policy: Some(policy.version()), warnings, ..verdict }
+}
+
+/// What the user who deletes this policy is told. The webhook sees neither the Services nor the templates.
+fn warnings_of_deletion(policy: &Policy, namespace: &str) -> Vec<String> {
+    let name = &policy.name;
+    let consequence = if policy.take_over().is_some() {
+        format!("without policy {name}, nothing chooses a primary: writes stop when the present one restarts")
+    } else if policy.prepares_data() && policy.engine().is_some() {
+        format!("without policy {name}, nothing starts or joins the members of its cluster after a restart")
+    } else if policy.role.is_some() && policy.engine().is_none() {
+        format!("without policy {name}, new pods get no label {}, and a Service that selects it loses them", names::ROLE)
+    } else {
+        return Vec::new();
+    };
+    vec![consequence, format!("if the database stays, apply the policy again, or run `guardian unguard -n {namespace} SET`")]
 }
 
 /// Warns of another policy with the same selector, as kustomize leaves one behind with each edit. The first one by name applies.

@@ -4,6 +4,7 @@ use base64_simd::STANDARD;
 use jiff::SignedDuration;
 use serde::Serialize;
 
+use super::edit::Edits;
 use super::patch::Patch;
 use super::tree::push_string;
 use crate::policy::Approval;
@@ -31,6 +32,8 @@ pub struct Verdict {
     pub warnings: Vec<String>,
     /// Names of the changes, for the audit trail.
     pub changes: Vec<&'static str>,
+    /// What the user changes with this request, for the audit trail.
+    pub edits: Edits,
     /// Name and revision of the policy that applied.
     pub policy: Option<(String, String)>,
     /// Something that the snapshot lacks. It may just be outdated, because policy, PriorityClass and StatefulSet are often applied
@@ -160,6 +163,8 @@ pub enum Reason {
     NotApplicable,
     /// A valid policy.
     ValidPolicy,
+    /// A policy is deleted. That is never denied.
+    PolicyDeleted,
     /// A ConfigMap without the policy label.
     NotAPolicy,
     /// An invalid policy.
@@ -242,6 +247,7 @@ impl Verdict {
             patch: Patch::default(),
             warnings: Vec::new(),
             changes: Vec::new(),
+            edits: Edits::default(),
             policy: None,
             question: None,
             wait: None,
@@ -311,7 +317,7 @@ fn push_json(name: &str, value: &impl Serialize, out: &mut String) {
 }
 
 /// Truncates a text to this many bytes and marks that with an ellipsis.
-fn cut(text: &mut String, most: usize) {
+pub(super) fn cut(text: &mut String, most: usize) {
     if text.len() > most {
         text.truncate(text.floor_char_boundary(most - '…'.len_utf8()));
         text.push('…');

@@ -7,7 +7,7 @@ use serde_saphyr::FlowMap;
 use super::selection::Selection;
 use super::{Draft, Objects, config_map};
 use crate::policy::{API_VERSION, KIND};
-use crate::yaml;
+use crate::{names, yaml};
 
 const ABOUT: &str = "\
 This policy has no scripts. It updates and drains one pod at a time, broken pods first, and `guardian history` shows why pods have crashed.
@@ -43,14 +43,9 @@ struct Text<'a> {
 
 /// `why` says why no built-in policy fits.
 pub(super) fn draft(objects: &Objects<'_>, why: &str, rules: Option<&str>) -> Result<Draft, String> {
-    let mut protect = json!({"quorum": "all-but-one", "disruptionBudget": true});
+    let protect = json!({"priorityClassName": names::PRIORITY_CLASS, "quorum": "all-but-one", "disruptionBudget": true});
     let mut about = vec![format!("No built-in policy fits, because {why}.")];
     about.extend(ABOUT.lines().map(str::to_owned));
-    // The policies for the other StatefulSets of a group allow their deletion, so an uninstallation would leave only this one.
-    if objects.group().is_empty() {
-        json_patch::merge(&mut protect, &json!({"deletion": "deny"}));
-        about.push("The StatefulSet can be deleted only with the annotation stateful-guardian.io/allow-deletion, also by `helm uninstall`.".to_owned());
-    }
     about.extend(objects.remarks());
     let selection = Selection::of(objects);
     let update = FlowMap(json!({"strategy": "guarded"}));

@@ -240,8 +240,7 @@ impl GuardStatus {
         match self.state {
             State::Unreadable => self.error.clone(),
             State::NotEnabled if own.is_some() => {
-                "the namespace is not enabled; what was written into the template stays until `guardian disable --eject`"
-                    .to_owned()
+                "the namespace is not enabled; what was written into the template stays until `guardian unguard`".to_owned()
             }
             State::NotEnabled => "the namespace is not enabled".to_owned(),
             State::Guarded => String::new(),
@@ -271,7 +270,9 @@ impl GuardStatus {
             State::Unguarded => format!("applied before its policy, or while the webhook was down: it will be guarded {next}"),
             State::NotApplicable => self.warnings.first().cloned().unwrap_or_else(|| "the policy cannot be applied".to_owned()),
             State::AwaitsApproval => self.warnings.first().cloned().unwrap_or_else(|| "its policy is not approved".to_owned()),
-            State::Leaving => format!("no policy guards it any more: the guardian's part is removed {next}"),
+            State::Leaving => {
+                format!("no policy guards it any more: the guardian's part is removed {next}, or by `guardian unguard`")
+            }
             State::NoPolicy => "no policy selects it".to_owned(),
         }
     }

@@ -61,6 +61,12 @@ impl Approvals {
         Self(data.keys().cloned().collect())
     }
 
+    /// The approvals of these contents in one namespace.
+    #[must_use]
+    pub fn of<'d>(namespace: &str, digests: impl IntoIterator<Item = &'d str>) -> Self {
+        Self(digests.into_iter().map(|digest| key(namespace, digest)).collect())
+    }
+
     /// Whether this content of a policy is approved in this namespace.
     #[must_use]
     pub fn contains(&self, namespace: &str, digest: &str) -> bool {

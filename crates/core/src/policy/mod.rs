@@ -69,7 +69,7 @@ pub use problem::{Invalid, PolicyError, Problem};
 pub use rule::{Action, Amount, Budget, Condition, Growth, LEAST_BYTES, Rule, Stride, Threshold, Until, Usage};
 pub use schema::json_schema;
 pub use selector::{Labels, Requirement, Selector};
-pub(crate) use yaml::nearest;
+pub use yaml::nearest;
 
 use crate::names;
 pub use crate::quantity::Resource;

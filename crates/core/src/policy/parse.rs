@@ -345,6 +345,7 @@ impl Check<'_> {
             init_order: inject.init_order.map(|o| self.init_order("inject.initOrder", &o)).unwrap_or_default(),
             own_pre_stop: inject.own_pre_stop,
             shell: inject.shell.map(|image| self.image("inject.shell", image)),
+            in_memory: inject.in_memory.unwrap_or_default(),
         }
     }
 

@@ -99,6 +99,9 @@ pub struct Inject {
     /// The image from which a static BusyBox is copied into the pods.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub shell: Option<String>,
+    /// Whether the emptyDir of the runner is a tmpfs.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub in_memory: bool,
 }
 
 /// The position of the guardian's init containers among the user's.

@@ -168,6 +168,8 @@ pub(super) struct Inject {
     pub(super) own_pre_stop: Option<OwnPreStop>,
     /// Image with a static BusyBox, such as `busybox:1.37-musl`, from which scripts get [a shell](policy.md#images-without-a-shell)
     pub(super) shell: Option<Spanned<String>>,
+    /// Keep the guardian's emptyDir in memory, for nodes that mount other emptyDirs with `noexec`. Its files count for the pod's memory limit
+    pub(super) in_memory: Option<bool>,
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]

@@ -121,6 +121,7 @@ mod tests {
             &format!("{HOOKS}\ninject: {{initOrder: last}}"),
             &format!("{HOOKS}\ninject: {{ownPreStop: keep}}"),
             &format!("{HOOKS}\ninject: {{shell: busybox}}"),
+            &format!("{HOOKS}\ninject: {{inMemory: true}}"),
             &format!("{HOOKS}\nreadyAfter: join"),
             &format!("{HOOKS}\nreadyAfter: join\nreadyWithin: 5m"),
             &format!("{HOOKS}\ncollect: agent"),

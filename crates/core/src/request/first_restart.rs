@@ -11,6 +11,9 @@ use serde_json::{Value, json};
 
 use crate::names;
 
+/// Annotations in a merge patch. `None` removes one.
+pub type Annotations = BTreeMap<&'static str, Option<String>>;
+
 /// What a step depends on in one pod.
 #[derive(Clone, Debug, Default)]
 pub struct Pod {
@@ -77,11 +80,40 @@ pub fn obstacle(set: &StatefulSet) -> Option<String> {
 /// The merge patch that makes the webhook write into the template, while no pod is replaced yet. `now` makes the template differ.
 #[must_use]
 pub fn begin(set: &StatefulSet, now: &str) -> Value {
-    let mut patch = with_partition(set, set.replicas());
-    let annotations = json!({names::FIRST_RESTART: unfinished(set).unwrap_or(set.partition()).to_string()});
+    with_changed_template(set, inclusion(set), Some(now))
+}
+
+/// The merge patch of a dry run that shows what the webhook would write. Unlike [`begin`], it meets no conflict.
+#[must_use]
+pub fn trial_restart(set: &StatefulSet, now: &str) -> Value {
     let template = json!({"metadata": {"annotations": {names::RESTARTED_AT: now}}});
-    json_patch::merge(&mut patch, &json!({"metadata": {"annotations": annotations}, "spec": {"template": template}}));
-    patch
+    json!({"metadata": {"annotations": inclusion(set)}, "spec": {"template": template}})
+}
+
+/// The annotations that end an exclusion by `guardian unguard`, or by a `guard` that has taken its change back.
+#[must_use]
+pub fn inclusion(set: &StatefulSet) -> Annotations {
+    let keys = set.annotation(names::UNGUARDED).map(|_| [names::INJECT, names::UNGUARDED]);
+    keys.into_iter().flatten().map(|key| (key, None)).collect()
+}
+
+/// The StatefulSet without such an exclusion.
+#[must_use]
+pub fn included(set: &StatefulSet) -> StatefulSet {
+    let mut included = set.clone();
+    included.merge(&json!({"metadata": {"annotations": inclusion(set)}}));
+    included
+}
+
+/// The merge patch that changes these annotations, and sets or removes the template's restart mark. Its partition keeps every pod as it is.
+pub(super) fn with_changed_template(set: &StatefulSet, mut annotations: Annotations, restarted_at: Option<&str>) -> Value {
+    let users_partition = unfinished(set).unwrap_or(set.partition());
+    annotations.insert(names::FIRST_RESTART, Some(users_partition.to_string()));
+    let mut spec = spec_with_partition(set, set.replicas());
+    if let Some(fields) = spec.as_object_mut() {
+        fields.insert("template".to_owned(), json!({"metadata": {"annotations": {names::RESTARTED_AT: restarted_at}}}));
+    }
+    json!({"metadata": {"resourceVersion": set.resource_version(), "annotations": annotations}, "spec": spec})
 }
 
 /// The merge patch that ends the restart.

@@ -44,6 +44,8 @@ pub(crate) use ready_after::{patience, ready_within};
 
 /// The emptyDir as an item of `volumes`.
 const VOLUME: &str = r#"{"emptyDir":{},"name":"guardian"}"#;
+/// The same for a policy with `inject.inMemory`.
+const VOLUME_IN_MEMORY: &str = r#"{"emptyDir":{"medium":"Memory"},"name":"guardian"}"#;
 
 /// What a policy wants in a template, with warnings for the user.
 #[derive(Default)]
@@ -59,6 +61,8 @@ pub(super) struct Wanted<'a> {
     init_containers: Vec<InitContainer>,
     /// The number of the user's init containers before them.
     place: usize,
+    /// The emptyDir.
+    volume: &'static str,
     record: InjectionRecord<'a>,
 }
 
@@ -108,7 +112,8 @@ fn change<'a>(cx: &Context<'a>, draft: &mut Draft<'a>) -> Result<Wanted<'a>, Str
         scalars: std::mem::take(&mut draft.scalars),
         serving: cx.policy.traffic.is_some(),
     };
-    Ok(Wanted { init_containers, place, record })
+    let volume = if cx.policy.inject.in_memory { VOLUME_IN_MEMORY } else { VOLUME };
+    Ok(Wanted { init_containers, place, volume, record })
 }
 
 /// Whether the policy can be applied to this template at all.
@@ -172,11 +177,12 @@ pub(super) fn write<'a>(
     wanted: Option<Wanted<'a>>,
 ) {
     let guarded = wanted.is_some();
+    let volume = wanted.as_ref().map(|wanted| wanted.volume);
     let (inits, place, wanted) = wanted.map_or((Vec::new(), 0, None), |w| (w.init_containers, w.place, Some(w.record)));
     let serving = wanted.as_ref().is_some_and(|record| record.serving);
     let annotation = wanted.as_ref().map(InjectionRecord::annotation);
     init_order::write(editor, inits, place);
-    write_volume(editor, guarded);
+    write_volume(editor, volume);
     write_scalars(editor, user, record, wanted.map(|record| record.scalars).unwrap_or_default());
     let label = |is_wanted: bool| is_wanted.then_some(Tree::text("\"true\""));
     write_keys(editor, "annotations", [(names::INJECTED, annotation)]);
@@ -184,11 +190,9 @@ pub(super) fn write<'a>(
 }
 
 /// The emptyDir and its mount in every container, so that a hook can move to another container without a change of the template.
-fn write_volume(editor: &mut PatchBuilder<'_>, wanted: bool) {
-    if !wanted {
-        return strip::drop_volume(editor);
-    }
-    editor.ensure(&["spec"], "volumes", (names::VOLUME, Tree::text(VOLUME)), None);
+fn write_volume(editor: &mut PatchBuilder<'_>, wanted: Option<&'static str>) {
+    let Some(volume) = wanted else { return strip::drop_volume(editor) };
+    editor.ensure(&["spec"], "volumes", (names::VOLUME, Tree::text(volume)), None);
     for at in 0..items(editor.document(), "containers").count() {
         editor.ensure(&["spec", "containers", &at.to_string()], "volumeMounts", (names::VOLUME, Tree::text(MOUNT)), None);
     }

@@ -3,6 +3,7 @@
 mod any_program;
 mod approval;
 mod data_changes;
+mod edits;
 mod fit;
 mod fixed_fields;
 mod guards;

@@ -12,7 +12,7 @@ protect:
   namespace: true
   spread: [kubernetes.io/hostname, topology.kubernetes.io/zone]
   evictionsWait: 30m
-inject: {initOrder: "after:prepare", ownPreStop: keep, shell: "busybox:1.37-musl"}
+inject: {initOrder: "after:prepare", ownPreStop: keep, shell: "busybox:1.37-musl", inMemory: true}
 readyAfter: join
 readyWithin: 5m
 hooks:

@@ -1,0 +1,178 @@
+//! The ways out: `guardian unguard` and `guardian disable`.
+//!
+//! The restart of `unguard` is a [first restart](super::first_restart) with a template that has lost the guardian's part.
+
+use std::collections::BTreeMap;
+
+use guardian_objects::{Container, EnvVar, Pod, Service, StatefulSet, sends_to};
+use serde_json::{Value, json};
+
+use super::first_restart::{self, Annotations, Step};
+use crate::pinned::{Pin, Selector};
+use crate::policy::opt_out;
+use crate::switching::{Switch, usual_selector};
+use crate::{guard_status, names};
+
+/// The page with the changes that let a database serve without the guardian.
+const PAGE: &str = "docs/leaving.md";
+
+/// A part of the manifests that works only with the guardian.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Dependence {
+    /// What fails without the guardian, as a clause.
+    pub harm: String,
+    /// The change that ends this, as a sentence without its period.
+    pub remedy: String,
+}
+
+/// Why the writes of a database would stop without the guardian. `primary` is the pod that accepts them now, if that is known.
+#[must_use]
+pub fn dependences(set: &StatefulSet, services: &[Service], primary: Option<&str>) -> Vec<Dependence> {
+    let name = set.name();
+    let primary = primary.unwrap_or("PRIMARY");
+    let of_service = |(service, role): (&Service, String)| Dependence {
+        harm: format!("Service {} selects the role {role} of StatefulSet {name}, which only the guardian sets", service.name()),
+        remedy: format!(
+            "In its selector, replace `{}: {role}` by `{}: POD`, with a pod that has this role. The primary is {primary}",
+            names::ROLE,
+            names::POD_NAME
+        ),
+    };
+    let mut all: Vec<Dependence> = services_of_roles(set, services).map(of_service).collect();
+    let own = guard_status::ejected(set).unwrap_or_else(|_| set.clone());
+    if set.replicas() > 1 && own.pod_spec().containers().iter().any(waits_for_unconfigured_replica) {
+        all.push(Dependence {
+            harm: format!("the pods of StatefulSet {name} accept writes only with a replica, which only the guardian connects"),
+            remedy: format!("Start all pods but {primary} with `--replicaof`, as {PAGE} shows"),
+        });
+    }
+    if own.pod_spec().all_containers().any(mentions_our_files) {
+        all.push(Dependence {
+            harm: format!("the pods of StatefulSet {name} use files in {}, which only the guardian writes", names::MOUNT_PATH),
+            remedy: "Give the containers these files from a ConfigMap, or from an init container of your own".to_owned(),
+        });
+    }
+    all
+}
+
+/// The Services whose author selects a role of this StatefulSet, with that role. One that the guardian has moved there is moved back instead.
+pub fn services_of_roles<'s>(set: &StatefulSet, services: &'s [Service]) -> impl Iterator<Item = (&'s Service, String)> {
+    let own = services_of(set, services).filter(|(service, _)| service.annotation(names::PINNED).is_none());
+    own.filter_map(|(service, mut selector)| Some((service, selector.remove(names::ROLE)?)))
+}
+
+/// The pods of this StatefulSet that a Service selects by name, now or after it is moved back. No role may move away from them.
+#[must_use]
+pub fn pinned_pods(set: &StatefulSet, services: &[Service]) -> Vec<String> {
+    let pin = |(service, selector): (&Service, Selector)| {
+        service.annotation(names::PINNED).and_then(Pin::parse).or_else(|| Pin::of(&selector))
+    };
+    services_of(set, services).filter_map(pin).map(|pin| pin.pod(set.name())).collect()
+}
+
+/// The user has replaced a role by the name of a pod, and a failover has moved the primary since.
+#[must_use]
+pub fn misdirected(set: &StatefulSet, services: &[Service], primary: &str) -> Option<Dependence> {
+    let is_moved = services_of(set, services).any(|(service, _)| service.annotation(names::PINNED).is_some());
+    let pinned = pinned_pods(set, services);
+    let first = pinned.first().filter(|_| !is_moved && pinned.iter().all(|pod| pod != primary))?;
+    Some(Dependence {
+        harm: format!("a Service selects {first} by name, but the primary is {primary}"),
+        remedy: format!("Write `{}: {primary}` into its selector", names::POD_NAME),
+    })
+}
+
+/// The Services that can lead to pods of this StatefulSet, with the selector that they have outside of a switchover.
+pub fn services_of<'s>(set: &StatefulSet, services: &'s [Service]) -> impl Iterator<Item = (&'s Service, Selector)> {
+    let labels = set.pod_labels();
+    let with_selector =
+        |service: &'s Service| (service, usual_selector(Switch::of(&service.annotations()).as_ref(), service.selector()));
+    services.iter().map(with_selector).filter(move |(_, selector)| sends_to(selector, &labels))
+}
+
+/// Redis has no replica after a restart, unless its command line names a primary.
+fn waits_for_unconfigured_replica(container: &Container) -> bool {
+    let line = container.command_and_args().join(" ");
+    let words: Vec<&str> = line.split_whitespace().collect();
+    let waits = words.windows(2).any(|pair| matches!(pair, ["--min-replicas-to-write", count] if *count != "0"));
+    waits && !["replicaof", "slaveof", "cluster-enabled"].iter().any(|word| line.contains(word))
+}
+
+fn mentions_our_files(container: &Container) -> bool {
+    let folder = format!("{}/", names::MOUNT_PATH);
+    let begins_path =
+        |text: &str| text.split(|c: char| c.is_whitespace() || "='\":<(".contains(c)).any(|word| word.starts_with(&folder));
+    let values = container.env().iter().filter_map(EnvVar::value);
+    let is_own_mount = container.mounts().iter().any(|mount| mount.path().starts_with(names::MOUNT_PATH));
+    !is_own_mount && container.command_and_args().into_iter().chain(values).any(begins_path)
+}
+
+/// The error of a command that refuses because of these.
+#[must_use]
+pub fn refusal(dependences: &[Dependence]) -> String {
+    let lines: String = dependences.iter().map(|it| format!("\n  - {}. {}.", it.harm, it.remedy)).collect();
+    format!(
+        "writes would stop without the guardian:{lines}\nNothing was changed. {PAGE} has the order of these changes. To go on without \
+         them, add --accept-outage"
+    )
+}
+
+/// The merge patch that excludes a StatefulSet from all policies, and leaves its template alone.
+#[must_use]
+pub fn exclude(set: &StatefulSet) -> Value {
+    json!({"metadata": {"annotations": exclusion(set)}})
+}
+
+/// An exclusion that the user has written stays the user's.
+fn exclusion(set: &StatefulSet) -> Annotations {
+    if opt_out::is_out(&set.annotations()) {
+        return Annotations::new();
+    }
+    Annotations::from([(names::INJECT, Some("false".to_owned())), (names::UNGUARDED, Some("true".to_owned()))])
+}
+
+/// The merge patch that excludes a StatefulSet and has the webhook remove the guardian's part, while no pod is replaced yet.
+#[must_use]
+pub fn begin(set: &StatefulSet, now: &str) -> Value {
+    first_restart::with_changed_template(set, exclusion(set), Some(now))
+}
+
+/// The merge patch for a template that has lost the guardian's part in another way, while some pods still have it.
+#[must_use]
+pub fn resume(set: &StatefulSet) -> Value {
+    first_restart::with_changed_template(set, exclusion(set), set.template().annotation(names::RESTARTED_AT))
+}
+
+/// Whether the runner is the `preStop` of this container.
+#[must_use]
+pub fn stops_through_runner(container: &Container) -> bool {
+    container.pre_stop().is_some_and(|handler| handler.program() == Some(names::RUNNER))
+}
+
+/// The merge patch that ends a first restart whose pods cannot start. With the restart mark of the `earlier` pod, that keeps running.
+#[must_use]
+pub fn take_back(set: &StatefulSet, earlier: Option<&Pod>) -> Value {
+    first_restart::with_changed_template(set, exclusion(set), earlier.and_then(|pod| pod.annotation(names::RESTARTED_AT)))
+}
+
+/// Whether a pod does not come up by itself, so that waiting for it is useless, and replacing it interrupts nothing.
+#[must_use]
+pub fn is_down(pod: &Pod) -> bool {
+    let keeps_crashing = pod.statuses().iter().any(|status| status.waiting_reason() == "CrashLoopBackOff");
+    !pod.is_deleted() && !pod.is_ready() && (pod.phase() == "Pending" || keeps_crashing)
+}
+
+/// The next step of the restart. The `down` pods that still have the guardian's part come first, because they may be waiting for it.
+#[must_use]
+pub fn next(set: &StatefulSet, pods: &BTreeMap<u32, first_restart::Pod>, down: &[u32]) -> Step {
+    let is_left = |ordinal: &u32| pods.get(ordinal).is_some_and(|pod| !pod.is_updated) && first_restart::reaches(set, *ordinal);
+    let Some(ordinal) = down.iter().copied().filter(is_left).min().filter(|_| set.present_revision().is_some()) else {
+        return first_restart::next(set, pods);
+    };
+    // Below the partition, Kubernetes would create the pod from its old template again.
+    let partition = ordinal.saturating_sub(set.first_ordinal());
+    if partition < set.partition() { Step::Lower { partition, ordinal } } else { Step::Delete(ordinal) }
+}
+
+#[cfg(test)]
+mod tests;

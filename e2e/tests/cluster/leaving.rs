@@ -1,0 +1,191 @@
+//! The way in never leaves a database down, and a database that leaves the guardian keeps serving.
+
+use std::path::Path;
+use std::time::Duration;
+
+use guardian_e2e::{
+    Done, Failure, Namespace, Outcome, application, eventually, is_guarded, namespace, page, policy, shell_within, uid,
+};
+use serde_json::{Value, json};
+
+use crate::admission::policy_text;
+use crate::groups::until_redis;
+use crate::writer;
+
+const WITHIN: Duration = Duration::from_mins(12);
+const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
+const ROLE: &str = "stateful-guardian.io/role";
+
+/// Runs a command of the guardian in the namespace.
+async fn run(ns: &Namespace, command: &str) -> Outcome<Done> {
+    shell_within(Path::new("."), &format!("guardian {command} -n {}", ns.name), WITHIN).await
+}
+
+/// The pod template without the mark of its last restart.
+async fn template(ns: &Namespace, set: &str) -> Outcome<Value> {
+    let template = &ns.kubectl.get("statefulset", set).await?["spec"]["template"];
+    Ok(json!([template["metadata"]["labels"], template["spec"]]))
+}
+
+async fn primary(ns: &Namespace) -> Outcome<String> {
+    let selector = format!("--selector={ROLE}=primary");
+    let name =
+        async || Ok(ns.kubectl.run(&["get", "pods", &selector, "-o", "jsonpath={.items[0].metadata.name}"]).await?.ok()?.stdout);
+    eventually("a pod is the primary", name).await
+}
+
+async fn pin(ns: &Namespace, service: &str, pod: &str) -> Outcome {
+    let change = json!({"spec": {"selector": {ROLE: null, POD_NAME: pod}}}).to_string();
+    ns.kubectl.run(&["patch", "service", service, "--type=merge", "--patch", &change]).await?.ok().map(drop)
+}
+
+/// Disables the namespace, so that no part of the guardian helps, and restarts all pods at once.
+async fn restart_without_guardian(ns: &Namespace, set: &str, app: &str) -> Outcome {
+    run(ns, "disable --eject").await?.ok()?;
+    ns.kubectl.run(&["delete", "pods", &format!("--selector=app={app}")]).await?.ok()?;
+    for ordinal in 0..3 {
+        ns.ready(&format!("{set}-{ordinal}")).await?;
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_tenant_guards_and_unguards_postgres_under_writes_and_gets_it_back_as_it_was() -> Outcome {
+    namespace::enabled_within("leave-basic", WITHIN, async |ns| {
+        let on_own_volume = "accessModes: [ReadWriteOnce]\n      storageClassName: csi-expandable";
+        let manifests = page::read("examples/postgres-basic/statefulset.yaml")?.replace("accessModes: [ReadWriteOnce]", on_own_volume);
+        // That class is a tmpfs, whose files count as memory.
+        let manifests = manifests.replace("192Mi", "512Mi");
+        ns.kubectl.with_input(&["apply", "-f", "-"], &manifests).await?.ok()?;
+        ns.kubectl.run(&["create", "rolebinding", "tenant", "--clusterrole=admin", "--user=tenant"]).await?.ok()?;
+        ns.ready("postgres-0").await?;
+        writer::start(ns, "postgres", "shop").await?;
+        let files = r#"cat "$PGDATA"/postgresql.auto.conf "$PGDATA"/pg_hba.conf; find "$PGDATA"/.. -name '*guardian*' -o -name '*reserve*'"#;
+        let state = async || Ok::<_, Failure>((template(ns, "postgres").await?, ns.kubectl.exec("postgres-0", &["sh", "-c", files]).await?));
+        let before = state().await?;
+
+        for is_policy_deleted in [false, true] {
+            run(ns, "--as tenant guard postgres --yes").await?.ok()?;
+            eventually("the pod has a reserve", async || {
+                let status = run(ns, "--as tenant status postgres").await?.ok()?.stdout;
+                if status.contains("holds a reserve") { Ok(()) } else { Err(Failure::Unexpected(status)) }
+            })
+            .await?;
+            run(ns, "--as tenant check postgres").await?.ok()?;
+            assert!(run(ns, "--as tenant run postgres dump").await?.ok()?.stdout.contains("numbers"));
+            if is_policy_deleted {
+                ns.kubectl.run(&["delete", "configmap", "postgres-policy"]).await?.ok()?;
+            }
+            let said = run(ns, "--as tenant unguard postgres --yes").await?.ok()?.stdout;
+            assert!(said.contains("postgres-0 accepts writes"), "{said}");
+            assert_eq!(state().await?, before);
+            writer::lost_nothing(ns, "postgres-0").await?;
+        }
+        let pod = ns.ready("postgres-0").await?;
+        run(ns, "--as tenant unguard postgres").await?.ok()?;
+        assert_eq!(uid(&ns.ready("postgres-0").await?), uid(&pod));
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
+async fn postgres_with_a_failover_serves_alone_after_the_change_in_the_manual() -> Outcome {
+    namespace::enabled_within("leave-postgres", WITHIN, async |ns| {
+        ns.kubectl.apply(&page::root().join("examples/postgres")).await?;
+        ns.settled("postgres").await?;
+        writer::start(ns, "postgres-primary", "postgres").await?;
+        for command in ["unguard postgres --yes", "disable --eject --yes"] {
+            let refused = run(ns, command).await?;
+            assert!(refused.code == Some(1) && refused.stderr.contains("Service postgres-primary"), "{}", refused.stderr);
+        }
+        let primary = primary(ns).await?;
+        pin(ns, "postgres-primary", &primary).await?;
+        run(ns, "unguard postgres --yes").await?.ok()?;
+        writer::lost_nothing(ns, &primary).await?;
+        restart_without_guardian(ns, "postgres", "postgres").await?;
+        writer::lost_nothing(ns, &primary).await
+    })
+    .await
+}
+
+#[tokio::test]
+async fn redis_with_a_failover_serves_alone_after_the_changes_in_the_manual() -> Outcome {
+    namespace::enabled_within("leave-redis", WITHIN, async |ns| {
+        ns.kubectl.apply(&page::root().join("examples/redis-failover")).await?;
+        ns.settled("redis-sts").await?;
+        let write = async |key: &str| until_redis(ns, "redis-sts-0", &format!("-h redis-primary set {key} paid"), "OK").await;
+        write("first").await?;
+        let primary = primary(ns).await?;
+        let warned = ns.kubectl.run(&["delete", "configmap", "redis-policy"]).await?.ok()?.stderr;
+        assert!(warned.contains("nothing chooses a primary"), "{warned}");
+        let status = run(ns, "status --fail-on problems").await?;
+        assert!(status.code == Some(3) && status.stderr.contains("Service redis-primary"), "{}", status.stderr);
+
+        pin(ns, "redis-primary", &primary).await?;
+        assert!(run(ns, "unguard redis-sts --yes").await?.stderr.contains("--replicaof"));
+        let manual = page::read("docs/leaving.md")?.replace("redis-sts-1", &primary);
+        let script = manual.lines().skip_while(|line| *line != "- |").skip(1).take(2).collect::<Vec<_>>().join("\n");
+        let container = json!({"name": "redis", "command": ["sh", "-c", script], "args": null});
+        let change = json!({
+            "metadata": {"annotations": {"stateful-guardian.io/inject": "false"}},
+            "spec": {"updateStrategy": {"type": "OnDelete"}, "template": {"spec": {"containers": [container]}}},
+        });
+        ns.kubectl.run(&["patch", "statefulset", "redis-sts", "--patch", &change.to_string()]).await?.ok()?;
+        run(ns, "unguard redis-sts --yes").await?.ok()?;
+        write("second").await?;
+        restart_without_guardian(ns, "redis-sts", "redis").await?;
+        write("third").await?;
+        for ordinal in 0..3 {
+            until_redis(ns, &format!("redis-sts-{ordinal}"), "exists first second third", "3").await?;
+        }
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
+async fn redis_with_sentinel_is_given_back_as_it_was() -> Outcome {
+    namespace::enabled_within("leave-sentinel", WITHIN, async |ns| {
+        ns.kubectl.apply(&page::root().join("examples/redis-sentinel/statefulset.yaml")).await?;
+        ns.settled("redis").await?;
+        let before = template(ns, "redis").await?;
+        until_redis(ns, "redis-0", "set order paid", "OK").await?;
+        until_redis(ns, "redis-2", "get order", "paid").await?;
+        run(ns, "guard redis --yes").await?.ok()?;
+        assert!(run(ns, "unguard redis --yes").await?.ok()?.stdout.contains("accepts writes"));
+        assert_eq!(template(ns, "redis").await?, before);
+        assert_eq!(ns.kubectl.run(&["get", "poddisruptionbudgets", "-o", "name"]).await?.ok()?.stdout, "");
+        until_redis(ns, "redis-0", "get order", "paid").await
+    })
+    .await
+}
+
+#[tokio::test]
+async fn an_image_that_cannot_be_pulled_leaves_no_pod_down() -> Outcome {
+    namespace::enabled_within("leave-image", WITHIN, async |ns| {
+        let with = async |inject: &str| {
+            ns.kubectl.apply_objects(&[policy("db", &policy_text("db", &format!("inject: {inject}")), &[])]).await
+        };
+        ns.kubectl.apply_objects(&[application("db", 1)]).await?;
+        let pod = ns.ready("db-0").await?;
+        let before = template(ns, "db").await?;
+        with("{shell: '127.0.0.1:1/missing:1'}").await?;
+        let said = run(ns, "guard db --yes").await?.stderr;
+        assert!(said.contains("imagePullSecrets") && said.contains("No pod was restarted"), "{said}");
+        assert_eq!(uid(&ns.ready("db-0").await?), uid(&pod));
+
+        ns.kubectl.run(&["create", "quota", "one-pod", "--hard=pods=1"]).await?.ok()?;
+        ns.kubectl.run(&["wait", "--for=jsonpath={.status.used.pods}=1", "quota/one-pod"]).await?.ok()?;
+        let said = run(ns, "guard db --yes").await?.stderr;
+        assert!(said.contains("it is not checked") && said.contains("The change is taken back"), "{said}");
+        assert_eq!(template(ns, "db").await?, before);
+        ns.ready("db-0").await?;
+
+        with("{inMemory: true}").await?;
+        run(ns, "guard db --yes").await?.ok()?;
+        assert!(is_guarded(&ns.kubectl.get("statefulset", "db").await?));
+        ns.kubectl.exec("db-0", &["grep", " /guardian tmpfs ", "/proc/mounts"]).await.map(drop)
+    })
+    .await
+}

@@ -1,0 +1,145 @@
+//! Gives one database back: it ends what needs a running guardian, removes the guardian's part, and restarts the pods.
+//!
+//! Each step follows from what the cluster has, so the command can be interrupted and repeated. None needs the controller or the policy.
+
+mod member;
+mod remains;
+mod restart;
+
+use guardian_core::names;
+use guardian_core::request::{first_restart, leaving};
+use guardian_objects::{Object, Service};
+use k8s_openapi::api::policy::v1::PodDisruptionBudget;
+use kube::ResourceExt as _;
+use kube::api::{DeleteParams, ListParams};
+pub(crate) use member::Member;
+
+use super::disable::reserves::policy_or_basic;
+use super::disable::unpin::{self, Consent};
+use super::new::stored;
+use super::{check, disable};
+use crate::plumbing::cluster::call;
+use crate::plumbing::emptied;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::set::Set;
+
+/// What the user has accepted.
+#[derive(Clone, Copy)]
+pub(crate) struct Accepted {
+    /// Writes may stop.
+    pub(crate) outage: bool,
+    /// A restart may empty the database.
+    pub(crate) data_loss: bool,
+}
+
+/// What it takes to give one database back.
+pub(crate) struct Plan {
+    named: Set,
+    /// Its StatefulSets, in the order of their restart.
+    pub(crate) members: Vec<Member>,
+    /// The Services that lead to its pods.
+    services: Vec<Service>,
+}
+
+impl Plan {
+    /// Plans for the database to which this StatefulSet belongs. It changes nothing.
+    pub(crate) async fn new(named: Set) -> Result<Self, Failure> {
+        let Set { cluster, namespace, .. } = &named;
+        let objects = stored::objects(cluster, namespace).await?;
+        let around: Vec<&Object> = objects.iter().collect();
+        // The guardian may be uninstalled by now, and its approvals with it.
+        let approved = check::approved_policies(cluster, namespace).await.unwrap_or_default();
+        let mut members = Vec::new();
+        for name in stored::database_of(&named.object, &around) {
+            let set = Set::open(cluster, namespace, name).await?;
+            let policy = policy_or_basic(&set.object, &approved, &objects);
+            members.push(Member::examine(set, policy, &objects).await?);
+        }
+        members.sort_by_key(|member| {
+            (member.policy.as_ref().and_then(|policy| Some(policy.group.as_ref()?.order)), !member.primaries.is_empty())
+        });
+        let all = cluster.services(namespace).await?;
+        let leads_here = |service: &&Service| {
+            members.iter().any(|member| leaving::services_of(&member.set.object, std::slice::from_ref(*service)).next().is_some())
+        };
+        let services = all.iter().filter(leads_here).cloned().collect();
+        Ok(Self { named, members, services })
+    }
+
+    /// Fails if the database would be worse off afterwards in a way that the user has not accepted.
+    pub(crate) async fn require_safe(&self, accepted: Accepted, is_dry_run: bool) -> Result<(), Failure> {
+        for member in &self.members {
+            member.require_no_exchange().await?;
+            if let Some(obstacle) = first_restart::obstacle(&member.set.object).filter(|_| !member.left.is_empty()) {
+                return Err(format!("{obstacle}. Nothing was changed").into());
+            }
+        }
+        emptied::refuse(self.members.iter().map(|member| &member.outlook), accepted.data_loss)?;
+        if accepted.outage {
+            return Ok(());
+        }
+        let dependences: Vec<_> = self.members.iter().flat_map(|member| member.dependences(&self.services)).collect();
+        if !dependences.is_empty() {
+            return Err(leaving::refusal(&dependences).into());
+        }
+        for reserve in self.members.iter().filter_map(Member::reserve) {
+            reserve.require_room(is_dry_run).await?;
+        }
+        Ok(())
+    }
+
+    /// Does what is left to do, and returns what remains of the guardian, in sentences.
+    pub(crate) async fn carry_out(&self, accepted: Accepted, mut report: impl FnMut(&str)) -> Result<Vec<String>, Failure> {
+        let Set { cluster, namespace, .. } = &self.named;
+        let consent = if accepted.outage { Consent::Given } else { Consent::Needs("--accept-outage") };
+        unpin::hand_back(cluster, namespace, &self.services, false, consent).await?;
+        let mut remains = Vec::new();
+        for member in &self.members {
+            remains.extend(remains::after_ending_backups(member).await);
+        }
+        for member in &self.members {
+            member.set.merge(&leaving::exclude(&member.set.object)).await?;
+            report(&format!("StatefulSet {} is excluded from all policies", member.set.name()));
+        }
+        // A new pod lacks the labels by which the guardian has had these Services select.
+        let mut services = cluster.services(namespace).await?;
+        services.retain(|service| self.services.iter().any(|own| own.uid() == service.uid()));
+        disable::restore_selectors(cluster, namespace, &services, false).await?;
+        for member in &self.members {
+            if let Some(reserve) = member.reserve() {
+                reserve.try_to_remove().await;
+            }
+            match restart::keep_roles(&member.set, &services).await {
+                Err(why) if !accepted.outage => return Err(format!("{why}. Repeat this command, or add --accept-outage").into()),
+                Err(why) => say!("Warning: {why}"),
+                Ok(()) => {}
+            }
+            restart::pods(member, &mut report).await?;
+            delete_budgets(&member.set).await?;
+        }
+        for member in &self.members {
+            remains.extend(remains::after_removing_reserve(member).await);
+            remains.extend(remains::objects(member).await);
+        }
+        for member in &self.members {
+            let outcome = member.check_writes().await;
+            report(&outcome.map_err(|why| format!("the guardian's part is removed, but {why}"))?);
+        }
+        Ok(remains)
+    }
+}
+
+/// The controller does the same, unless it is down.
+async fn delete_budgets(set: &Set) -> Result<(), Failure> {
+    let ours = ListParams::default().labels(names::BUDGET);
+    let budgets: Vec<PodDisruptionBudget> = set.cluster.list("PodDisruptionBudgets", &set.namespace, &ours).await?;
+    let api = set.cluster.api::<PodDisruptionBudget>(&set.namespace);
+    for budget in budgets.iter().filter(|budget| budget.owner_references().iter().any(|owner| owner.uid == set.uid())) {
+        let name = budget.name_any();
+        match call(format!("delete the PodDisruptionBudget {name}"), api.delete(&name, &DeleteParams::default())).await {
+            Err(error) if error.code() != Some(404) => return Err(error),
+            _ => {}
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,116 @@
+//! One StatefulSet of a database that leaves the guardian, and the commands that run in its pods without the runner.
+
+use std::time::Duration;
+
+use futures::future::join_all;
+use guardian_core::policy::{Policy, Poll};
+use guardian_core::request::first_restart;
+use guardian_core::request::leaving::{self, Dependence};
+use guardian_core::{admission, names};
+use guardian_objects::{CronJob, Object, Pod, Service};
+
+use crate::ops::backup::schedule;
+use crate::ops::disable::reserves::Reserve;
+use crate::plumbing::emptied::{self, Outlook, container};
+use crate::plumbing::exec::{self, Direct};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::printable;
+use crate::plumbing::set::Set;
+use crate::plumbing::wait::{Found, Wait};
+
+/// How long replicas may take to find their restarted primary, whose commits can wait for them.
+const WRITABLE: Wait = Wait::within(Duration::from_secs(120)).every(Duration::from_secs(2));
+
+pub(crate) struct Member {
+    pub(crate) set: Set,
+    /// Its policy, or else the basic one of its database.
+    pub(crate) policy: Option<Policy>,
+    /// The pods that still have the guardian's part.
+    pub(crate) left: Vec<String>,
+    /// The pods that were primaries when the command began.
+    pub(crate) primaries: Vec<String>,
+    /// What their restart does to the data.
+    pub(crate) outlook: Outlook,
+    /// The CronJobs of its backups, as far as the caller may read them.
+    pub(crate) cron_jobs: Vec<CronJob>,
+}
+
+impl Member {
+    pub(super) async fn examine(set: Set, policy: Option<Policy>, around: &[Object]) -> Result<Self, Failure> {
+        let mut pods = set.view().await?.pods;
+        let primaries = primaries(&set, policy.as_ref(), pods.values()).await;
+        let has_our_part = !admission::eject(&set.object).is_empty();
+        pods.retain(|ordinal, pod| {
+            (has_our_part || pod.label(names::GUARDED).is_some()) && first_restart::reaches(&set.object, *ordinal)
+        });
+        // What the hooks of a full policy save at a stop is no longer saved afterwards.
+        let without_hooks = policy.as_ref().filter(|policy| !policy.prepares_data());
+        let outlook = emptied::outlook(&set, without_hooks, around, |ordinal| pods.contains_key(&ordinal)).await?;
+        let cron_jobs = schedule::cron_jobs(&set.cluster, &set.namespace, set.name()).await.unwrap_or_default();
+        let left = pods.values().map(|pod| pod.name().to_owned()).collect();
+        Ok(Self { set, policy, left, primaries, outlook, cron_jobs })
+    }
+
+    /// Only the controller releases the pods of an exchange that is abandoned.
+    pub(super) async fn require_no_exchange(&self) -> Result<(), Failure> {
+        let Ok(ledger) = self.set.ledger().await else { return Ok(()) };
+        let Some(open) = ledger.state.open_exchange() else { return Ok(()) };
+        Err(format!("the database stays guarded while {}: {}", open.progress(), open.advice(&self.set.namespace)).into())
+    }
+
+    pub(super) fn dependences(&self, services: &[Service]) -> Vec<Dependence> {
+        let primary = self.primaries.first().map(String::as_str);
+        let mut all = leaving::dependences(&self.set.object, services, primary);
+        let fails_over = self.policy.as_ref().is_some_and(|policy| policy.take_over().is_some());
+        all.extend(primary.filter(|_| fails_over).and_then(|primary| leaving::misdirected(&self.set.object, services, primary)));
+        all
+    }
+
+    pub(crate) fn reserve(&self) -> Option<Reserve> {
+        Reserve::of(&self.set, self.policy.clone()?)
+    }
+
+    /// Runs the policy's `writes` in the primaries. The result is a line for the user, and an error is a clause.
+    pub(super) async fn check_writes(&self) -> Result<String, String> {
+        let name = self.set.name();
+        let Some((policy, writes)) = self.policy.as_ref().and_then(|policy| Some((policy, policy.writes.as_deref()?))) else {
+            return Ok(format!("no command of a policy checks whether {name} accepts writes"));
+        };
+        if self.set.object.replicas() == 0 {
+            return Ok(format!("{name} has no pod, so its writes are not checked"));
+        }
+        let attempt = async || {
+            let pods = self.set.view().await?.pods;
+            let mut writers = primaries(&self.set, Some(policy), pods.values()).await;
+            if policy.role.is_none() {
+                writers.extend(self.set.pod_names().take(1));
+            } else if writers.is_empty() && self.primaries.is_empty() {
+                return Ok(Found::Done(format!("{name} has no primary, so its writes are not checked")));
+            }
+            let mut why = "no pod is a primary".to_owned();
+            for pod in pods.values().filter(|pod| writers.iter().any(|writer| writer == pod.name())) {
+                match self.run(policy, writes, pod).await {
+                    Ok(()) => return Ok(Found::Done(format!("{} accepts writes", pod.name()))),
+                    Err(error) => why = format!("{}: {error}", pod.name()),
+                }
+            }
+            Ok(Found::Pending(why))
+        };
+        match WRITABLE.poll(|_| (), attempt).await.map_err(|error| format!("its writes could not be checked: {error}"))? {
+            Found::Done(line) => Ok(line),
+            Found::Pending(why) => Err(format!("StatefulSet {name} does not accept writes: {why}")),
+        }
+    }
+
+    async fn run(&self, policy: &Policy, Poll { probe, env, .. }: &Poll, pod: &Pod) -> Result<(), String> {
+        let container = container(&self.set, policy, probe.container.as_ref());
+        let command = Direct { name: "writes", program: &probe.program, container, env, timeout: probe.timeout };
+        command.run(&self.set, pod.name(), exec::tools(pod)).await.map(drop).map_err(|error| printable(&error.to_string()))
+    }
+}
+
+async fn primaries(set: &Set, policy: Option<&Policy>, pods: impl Iterator<Item = &Pod>) -> Vec<String> {
+    let Some(policy) = policy else { return Vec::new() };
+    let ask = async |pod: &Pod| (emptied::is_primary(set, policy, pod).await == Some(true)).then(|| pod.name().to_owned());
+    join_all(pods.map(ask)).await.into_iter().flatten().collect()
+}

@@ -1,0 +1,92 @@
+//! Ends the backups and the reserves of a database that leaves the guardian. Each function returns sentences about what remains.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use guardian_core::backup::steps::LOG;
+use guardian_core::{ledger, names};
+use guardian_objects::{ConfigMap, Object};
+
+use super::member::Member;
+use crate::ops::backup::{postgres, schedule};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::runner::Runner;
+use crate::plumbing::set::Set;
+
+/// Deletes the CronJobs and their announcements, and resets `wal_keep_size`. No backup is deleted.
+pub(super) async fn after_ending_backups(member: &Member) -> Vec<String> {
+    let set = &member.set;
+    let mut remains = Vec::new();
+    let homes = BTreeSet::from_iter(member.cron_jobs.iter().map(|job| job.namespace()));
+    let mut manifests: Vec<Object> = member.cron_jobs.iter().cloned().map(Into::into).collect();
+    for name in schedule::announcements(set).await.unwrap_or_default() {
+        manifests.extend(set.cluster.read::<ConfigMap>(&set.namespace, &name).await.ok().flatten().map(Into::into));
+    }
+    if homes.is_empty() && !manifests.is_empty() {
+        remains.push(
+            "The CronJobs of its backups, which you may not see. They fail from now on, so ask an administrator to delete them."
+                .to_owned(),
+        );
+    }
+    for manifest in &manifests {
+        if let Err(error) = set.cluster.delete(manifest).await {
+            remains.push(format!("A part of its schedule, which an administrator has to delete: {error}."));
+        }
+    }
+    if !manifests.is_empty() {
+        remains.push(
+            "Its backups, which you can restore as docs/without-the-guardian.md shows. The ServiceAccounts, the permissions and the namespace \
+             from `guardian backup schedule` remain too, until you delete those manifests, also in Git."
+                .to_owned(),
+        );
+    }
+    if let Err(error) = forget_schedule(member).await {
+        remains.push(format!(
+            "The `wal_keep_size` of point-in-time recovery ({error}). Run `alter system reset wal_keep_size` in each pod."
+        ));
+    }
+    remains
+}
+
+async fn forget_schedule(Member { set, policy, .. }: &Member) -> Result<(), Failure> {
+    let Ok(stored) = set.ledger().await else { return Ok(()) };
+    let state = &stored.state;
+    if state.restorable.is_some() || state.backups.contains_key(LOG) {
+        let policy = policy.clone().ok_or("its policy is unknown")?;
+        postgres::server::release_log(&Runner::with(set.clone(), Arc::new(policy)).await).await?;
+    }
+    if state.announced.is_some() || !state.backups.is_empty() {
+        // If this fails, `status` only goes on naming the schedule.
+        drop(
+            set.note(|ledger| (ledger.state.backups, ledger.state.announced, ledger.state.restorable) = Default::default()).await,
+        );
+    }
+    Ok(())
+}
+
+pub(super) async fn after_removing_reserve(member: &Member) -> Option<String> {
+    let is_gone = member.reserve()?.remove().await;
+    (!is_gone).then(|| "A reserve of disk space, and perhaps a read-only mode. Repeat this command when the pods run.".to_owned())
+}
+
+/// The objects that stay on purpose.
+pub(super) async fn objects(Member { set, policy, .. }: &Member) -> Vec<String> {
+    let name = set.name();
+    let in_git = set.object.gitops().map(|tool| format!(" Commit it to Git, so that {tool} keeps it.")).unwrap_or_default();
+    let mut all = vec![format!("The annotation `{}: \"false\"` of StatefulSet {name}.{in_git}", names::INJECT)];
+    if let Some(policy) = policy.as_ref().map(|policy| policy.name.as_str())
+        && exists(set, policy).await
+    {
+        all.push(format!("The policy {policy}. Delete it, also in Git or in your chart, unless another StatefulSet uses it."));
+    }
+    let history = ledger::name_for(name);
+    if exists(set, &history).await {
+        all.push(format!("The ConfigMap {history} with its history, and any annotations of the guardian on its PVCs."));
+    }
+    all.push(format!("The earlier revisions of {name}. `kubectl rollout undo` would bring the guardian's part back."));
+    all
+}
+
+async fn exists(set: &Set, config_map: &str) -> bool {
+    set.cluster.read::<ConfigMap>(&set.namespace, config_map).await.is_ok_and(|map| map.is_some())
+}
