@@ -44,7 +44,7 @@ pub(crate) use ready_after::{patience, ready_within};
 
 /// The emptyDir as an item of `volumes`.
 const VOLUME: &str = r#"{"emptyDir":{},"name":"guardian"}"#;
-/// The same for a policy with `inject.inMemory`.
+/// The emptyDir as an item of `volumes`, for a policy with `inject.inMemory`.
 const VOLUME_IN_MEMORY: &str = r#"{"emptyDir":{"medium":"Memory"},"name":"guardian"}"#;
 
 /// What a policy wants in a template, with warnings for the user.
