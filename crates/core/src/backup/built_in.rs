@@ -6,10 +6,13 @@ use super::contents::HEADER;
 use super::{DUMP, INVENTORY};
 use crate::policy::{Hook, Program};
 
+/// A function that only PostgreSQL's `inventory` has. That script lacks the header of a dump, which all other built-in ones define.
+const IN_POSTGRES_INVENTORY: &str = "list_comparable_properties() {";
+
 /// Whether a backup task runs a built-in script, or a copy of one.
 #[must_use]
 pub fn is_built_in(task: &Hook) -> bool {
-    task.mentions(&[&format!("HEADER='{HEADER}'")])
+    task.mentions(&[&format!("HEADER='{HEADER}'"), IN_POSTGRES_INVENTORY])
 }
 
 /// Makes a built-in `dump` or `inventory` fail when it calls a program that is missing or fails. The scripts of earlier policy versions
