@@ -51,7 +51,7 @@ else
   echo "Meanwhile, the guardian is compiled in the background."
   nice -n 19 make --no-print-directory -f e2e/cluster.mk image PROFILE=dev > "$build_log" 2>&1 & building=$!
   e2e/cluster/status.sh --quiet > /dev/null 2>&1 || note cluster yes
-  K8S_VERSION=${K8S_VERSION:-$(soonest)} e2e/cluster/up.sh --basic
+  if are_packages_sooner; then K8S_VERSION=1.34.3 PACKAGED=1 e2e/cluster/up.sh --basic; else e2e/cluster/up.sh --basic; fi
   eval "$(. e2e/cluster/env.sh; printf 'export KUBECONFIG=%q KUBECACHEDIR=%q PATH=%q' "$KUBECONFIG" "$KUBECACHEDIR" "$PATH")"
 fi
 note KUBECONFIG "$KUBECONFIG"; note PATH "$PATH"

@@ -7,6 +7,7 @@
 # - K8S_RELEASES=PLACE takes them from there, a folder or an address with the layout of Kubernetes' own releases, vVERSION/bin/linux/amd64/kubelet and
 #   beside it kubelet.sha256.
 # - micromamba, where it is installed, takes them from conda-forge, which has packages of some versions.
+# With PACKAGED=1, etcd, CoreDNS and the CNI plugins also come from there. They are older than those that the tests use.
 set -euo pipefail; NEW_CLUSTER=1; . "$(dirname "$0")/env.sh"
 [ ! -d "$BIN" ] || [ ! -d "$ADDONS" ] || { [ "${1:-}" != --basic ] && [ ! -d "$EXTRAS" ]; } || exit 0
 v=$K8S_VERSION; module=$HERE/kubernetes/$v
@@ -21,6 +22,8 @@ export CGO_ENABLED=0
 # Without inlining and debug information, Kubernetes compiles in two thirds of the time, which is most of what a first test run takes. With -trimpath,
 # the add-ons would compile again what Kubernetes has compiled for them: it makes packages of a replaced module different (addons/share.sh).
 build() { go build -buildvcs=false -gcflags="all=-l -dwarf=false" "$@"; }
+
+older_package() { [ -n "${PACKAGED:-}" ] && "$HERE/packaged.sh" "$@"; }
 
 programs="kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy kubectl"
 released() {                                         # directory
@@ -43,13 +46,15 @@ compiled() {                                         # directory
 kubernetes() {                                       # directory
   local out=$1; cd "$module"
   if [ -n "${K8S_RELEASES:-}" ]; then released "$out"; else "$HERE/packaged.sh" "$out" "$programs" kubernetes-{server,node,client}="$v" || compiled "$out"; fi
-  build -ldflags="-s -w" -o "$out/etcd" go.etcd.io/etcd/server/v3            # alone: its package would be called "server"
+  older_package "$out" etcd etcd=3.4.16 || build -ldflags="-s -w" -o "$out/etcd" go.etcd.io/etcd/server/v3
   install -m644 "$(go mod download -json k8s.io/kubernetes | jq -r .Dir)/build/pause/linux/pause.c" "$out/pause.c"
 }
 addons() {                                           # directory
   local out=$1; cd "$HERE/addons"; mkdir "$out/cni"
-  build -ldflags="-s -w" -o "$out/" ./coredns ./csi-hostpath
-  build -ldflags="-s -w" -o "$out/cni/" github.com/containernetworking/plugins/plugins/{main/bridge,main/loopback,ipam/host-local,meta/portmap}
+  build -ldflags="-s -w" -o "$out/" ./csi-hostpath
+  older_package "$out" coredns coredns=1.8.4 || build -ldflags="-s -w" -o "$out/" ./coredns
+  older_package "$out/cni" "$(echo ../lib/cni/{bridge,loopback,host-local,portmap})" cni-plugins=1.3.0 ||
+    build -ldflags="-s -w" -o "$out/cni/" github.com/containernetworking/plugins/plugins/{main/bridge,main/loopback,ipam/host-local,meta/portmap}
 }
 extras() {                                           # directory
   local out=$1 snapshotter=github.com/kubernetes-csi/external-snapshotter stages f; cd "$HERE/addons"; mkdir "$out/crd"

@@ -21,8 +21,8 @@ NODE_GRACE=${NODE_GRACE:-8s}                         # silence after which a nod
 # must not count: up.sh needs the names before it installs any.
 digest() { sha256sum | cut -c1-12; }
 inputs() { { sed -n "/^build() /p; /^$1() /,/^}/p" "$HERE/build.sh"; shift; cat "$@" || true; } 2>/dev/null | digest; }
-BIN=${BIN:-$CLUSTER_CACHE/$K8S_VERSION-$(inputs '\(compiled\|kubernetes\)' "$HERE/kubernetes/$K8S_VERSION"/go.*)}
-ADDONS=${ADDONS:-$CLUSTER_CACHE/addons-$(inputs addons "$HERE"/addons/go.* "$HERE"/addons/*/*.go)}
+BIN=${BIN:-$CLUSTER_CACHE/$K8S_VERSION-$(inputs '\(compiled\|kubernetes\)' "$HERE/kubernetes/$K8S_VERSION"/go.*)${PACKAGED:+-packaged}}
+ADDONS=${ADDONS:-$CLUSTER_CACHE/addons-$(inputs addons "$HERE"/addons/go.* "$HERE"/addons/*/*.go)${PACKAGED:+-packaged}}
 EXTRAS=${EXTRAS:-$CLUSTER_CACHE/extras-$(inputs extras "$HERE"/addons/go.*)}
 IMAGES=${IMAGES:-$CLUSTER_CACHE/images-$(cat "$HERE"/{archive,images}.sh | digest)}
 FOLDERS=$HERE/../../engines

@@ -26,11 +26,11 @@ can_make_cluster() {
     '  sudo env "PATH=$PATH" make demo CONTEXT=none' "To use a cluster that you have instead: make demo CONTEXT=NAME"
 }
 own_kubeconfig() { . e2e/cluster/env.sh; echo "$KUBECONFIG"; }
-# The Kubernetes for this machine that is there soonest: the usual one if it is built or can be downloaded, else one that has packages (build.sh).
-soonest() (
+# Whether the usual Kubernetes would have to be compiled, while another version has packages (build.sh).
+are_packages_sooner() (
+  [ -z "${K8S_VERSION:-}${K8S_RELEASES:-}" ] && command -v micromamba > /dev/null || return
   . e2e/cluster/env.sh
-  [ -d "$BIN" ] || [ -n "${K8S_RELEASES:-}" ] || ! command -v micromamba > /dev/null || K8S_VERSION=1.34.3
-  echo "$K8S_VERSION"
+  [ ! -d "$BIN" ]
 )
 
 # Sets `context` and KUBECONFIG for a cluster of the user's; fails if there is none, or if it is not meant.
