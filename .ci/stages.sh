@@ -104,8 +104,8 @@ stage data           400 -      'e2e/suite.sh data' "$harness" e2e/tests/cluster
   'crates/core/src/*/*/inspect*' crates/core/src/request/password.rs crates/core/src/lifecycle/upkeep/lost_data.rs \
   crates/core/src/lifecycle/upkeep/lost_data 'crates/core/src/succession*' crates/core/src/admission/successor.rs crates/controller/src/successors.rs \
   crates/core/src/lifecycle/scenarios/update crates/controller/src/group.rs crates/controller/src/action/grant.rs
-sampled stage leaving 300 - 'e2e/suite.sh leaving' e2e/tests/cluster/leaving.rs docs/leaving.md 'src/*/unguard*' 'src/*/disable*' src/ops/guard \
-  'crates/core/src/request/'{leaving,trial_pod,first_restart}'*' src/plumbing/in_force.rs
+sampled stage leaving 600 - 'e2e/suite.sh leaving' 'e2e/tests/*/leaving*' e2e/registry.sh docs/leaving.md 'src/*/unguard*' 'src/*/disable*' src/ops/guard \
+  'crates/core/src/request/'{leaving,trial_pod,first_restart}'*' src/plumbing/{in_force,removal,restart}.rs
 stage backups        900 -      'e2e/suite.sh backups' "$backups" "$postgres" 'src/cli/run*' src/ops/guard \
   "$guard" 'crates/core/src/ledger*' "$harness" "$redis" e2e/tests/cluster/{advice,metrics,reader}.rs docs/getting-started.md
 sampled stage shared-folders 480 - 'e2e/suite.sh shared-folders' e2e/tests/cluster/backups/folders.rs docs/copies.md e2e/cluster/addons \

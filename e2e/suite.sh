@@ -31,9 +31,10 @@ tight_exchanges='test(/^tight::exchanges::/)'
 one_incident='test(/^engines::one_incident::/)'
 upgrades='test(alone_an_upgrade)'
 installation="(binary(alone) and test(/^(chart|clients|large|pinning|priority)::/) - $upgrades)"
+leaving_alone='(binary(alone) and test(/^leaving::/))'
 manual='(binary(alone) and test(/^pages::/))'
 # A new test that needs the cluster for itself belongs to this suite.
-disruptions="(binary(alone) - $lost_node - $kubelet - $rotation - $upgrades - $installation - $manual - $volumes - $tight - $notifications)"
+disruptions="(binary(alone) - $lost_node - $kubelet - $rotation - $upgrades - $installation - $manual - $leaving_alone - $volumes - $tight - $notifications)"
 
 one_at_a_time() { e2e/nextest.sh "$1" --test-threads 1; }
 
@@ -60,6 +61,12 @@ argo() { # filter
   e2e/cluster/databases.sh postgres postgres-basic
   e2e/restic/install.sh
   e2e/argo/run.sh e2e/nextest.sh "$1"
+}
+
+leaving() {
+  e2e/cluster/databases.sh postgres mysql
+  e2e/nextest.sh "$(modules leaving)"
+  e2e/registry.sh e2e/nextest.sh "$leaving_alone" --test-threads 1
 }
 
 upgrade_from() { # filter, arguments of released.sh...
@@ -103,7 +110,7 @@ portable() {
   e2e/monitoring/install.sh
   e2e/helm/install.sh
   e2e/nextest.sh "binary(cluster) - $(modules argo backups connections hardened leaving migrations own_policy persistence point_in_time running_out stand_ins strategies volumes without_shell) - $own_images - $snapshots"
-  one_at_a_time "binary(alone) - $upgrades - test(alone_client_certificates) - test(alone_node) - $volumes - $tight - $notifications"
+  one_at_a_time "binary(alone) - $upgrades - test(alone_client_certificates) - test(alone_node) - $leaving_alone - $volumes - $tight - $notifications"
 }
 
 [ "${1:-}" = portable ] || . e2e/our-cluster.sh
@@ -121,7 +128,7 @@ case ${1:-} in
   metrics) e2e/nextest.sh "$metrics" ;;
   drills) e2e/nextest.sh "$(modules drills)" ;;
   data) e2e/cluster/databases.sh postgres postgres-basic && e2e/nextest.sh "$(modules data first_steps groups inspection lost_data)" ;;
-  leaving) e2e/cluster/databases.sh postgres && e2e/nextest.sh "$(modules leaving)" ;;
+  leaving) leaving ;;
   lifecycle) e2e/cluster/databases.sh postgres galera && e2e/nextest.sh "$lifecycle - $smoke" ;;
   backups) e2e/cluster/databases.sh postgres postgres-basic galera && e2e/restic/install.sh && e2e/nextest.sh "$(modules backups) - $shared_folders" ;;
   shared-folders) e2e/cluster/databases.sh postgres postgres-basic && e2e/restic/install.sh && e2e/nextest.sh "$shared_folders" ;;

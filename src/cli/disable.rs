@@ -130,7 +130,7 @@ impl Args {
         }
         for set in sets {
             if !self.dry_run
-                && let Err(error) = eject::eject(cluster, namespace, set).await
+                && let Err(error) = eject::eject(cluster, namespace, set, self.accept_outage).await
             {
                 say!("guardian: StatefulSet {}: {error}", set.name());
                 left.push(set.name());

@@ -29,7 +29,7 @@ pub(super) struct Args {
     /// Do not ask
     #[arg(short, long)]
     yes: bool,
-    /// Go on even if writes depend on the guardian, or a volume is full
+    /// Go on even if writes depend on the guardian, a volume is full, or a pod does not catch up
     #[arg(long)]
     accept_outage: bool,
     /// Restart the pods even if that empties the database, as for a cache
@@ -47,12 +47,15 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
         let accepted = Accepted { outage: args.accept_outage, data_loss: args.accept_data_loss };
         plan.require_safe(accepted, args.dry_run).await?;
         anstream::println!("The plan:");
+        for pod in plan.switchovers().await? {
+            anstream::println!("  - Make {pod} the primary with `switchover`, because its Service will select it by name again.");
+        }
         plan.members.iter().for_each(show_plan);
         if args.dry_run {
             return Ok(());
         }
         anstream::println!();
-        let changes_much = plan.members.iter().any(|member| !member.left.is_empty() || !member.cron_jobs.is_empty());
+        let changes_much = plan.members.iter().any(|member| !member.left.is_empty() || member.has_backups());
         if changes_much && !args.yes {
             confirm(&cluster, "this restarts the pods and ends their backups", &[], "The database leaves the guardian.")?;
         }
@@ -70,6 +73,11 @@ fn show_plan(member: &Member) {
             "  - End its backups: delete the CronJob {} in {}. The stored backups stay.",
             job.name(),
             job.namespace()
+        );
+    }
+    if member.has_backups() && member.cron_jobs.is_empty() {
+        anstream::println!(
+            "  - End the backups of {name}. An administrator has to delete their CronJobs. The stored backups stay."
         );
     }
     anstream::println!("  - Exclude {name} from all policies, with the annotation `{}: \"false\"`.", names::INJECT);

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use guardian_cluster::managers;
 use guardian_core::names;
+use guardian_core::policy::Policy;
 use guardian_core::request::first_restart;
 use guardian_core::request::leaving::{self, Dependence};
 use guardian_core::role::USUAL_PRIMARY;
@@ -18,6 +19,7 @@ use k8s_openapi::api::rbac::v1::RoleBinding;
 use kube::api::{DeleteParams, ListParams, Patch, PatchParams};
 use serde_json::{Value, json};
 
+use super::check;
 use crate::plumbing::cluster::{Cluster, call};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::namespace::{CONTROLLER, label};
@@ -51,10 +53,13 @@ pub(crate) async fn left_behind(cluster: &Cluster, namespace: &str) -> Result<Ve
 pub(crate) async fn dependences(cluster: &Cluster, namespace: &str) -> Result<Vec<Dependence>, Failure> {
     let services = cluster.services(namespace).await?;
     let pods = cluster.guarded_pods(namespace).await.unwrap_or_default();
+    // The guardian may be uninstalled by now, and its approvals with it.
+    let policies = check::approved_policies(cluster, namespace).await.unwrap_or_default();
     let of_set = |set: &StatefulSet| {
         let has_usual_role = |pod: &&Pod| pod.label(names::ROLE).is_some_and(|role| USUAL_PRIMARY.contains(&role));
         let primary = pods.iter().filter(|pod| ordinal(set.name(), pod.name()).is_some()).find(has_usual_role);
-        leaving::dependences(set, &services, primary.map(|pod| pod.name()))
+        let policy = Policy::choose_for(&policies, set).map(|(policy, _)| policy);
+        leaving::dependences(set, policy, &services, primary.map(|pod| pod.name()))
     };
     Ok(eject::guarded_sets(cluster, namespace).await?.iter().flat_map(of_set).collect())
 }

@@ -5,7 +5,7 @@ mod checks;
 mod manifests;
 mod member;
 mod policies;
-pub(super) mod restart;
+mod restart;
 mod trial;
 
 use std::io;
@@ -15,7 +15,6 @@ use guardian_core::quantity::counted;
 pub(crate) use manifests::{binding_manifest, namespace_manifest};
 pub(crate) use member::Member;
 pub(crate) use policies::largest_volume;
-pub(super) use restart::end as end_restart;
 pub(crate) use restart::{has_begun, is_needed};
 
 use super::backup::schedule::Schedule;
@@ -109,12 +108,7 @@ impl Plan {
 
         let mut report = |progress: &str| dialog.report(progress);
         self.put_policies_in_force(report).await?;
-        for member in &self.members {
-            restart::try_out(member, &mut report).await?;
-        }
-        for member in &self.members {
-            restart::pods(member, &mut report).await?;
-        }
+        restart::database(&self.members, &mut report).await?;
         // A failed check is only a warning here, because the pods are guarded, and a replica may need longer to copy its data.
         if let Err(why) = checks::after_restart(&mut self.members, report).await {
             dialog.warn_of_checks_after_restart(&self.members, &why)?;

@@ -7,12 +7,13 @@ mod remains;
 mod restart;
 
 use guardian_core::names;
-use guardian_core::request::{first_restart, leaving};
+use guardian_core::request::leaving;
 use guardian_objects::{Object, Service};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::ResourceExt as _;
 use kube::api::{DeleteParams, ListParams};
 pub(crate) use member::Member;
+use member::Writes;
 
 use super::disable::reserves::policy_or_basic;
 use super::disable::unpin::{self, Consent};
@@ -21,6 +22,7 @@ use super::{check, disable};
 use crate::plumbing::cluster::call;
 use crate::plumbing::emptied;
 use crate::plumbing::failure::Failure;
+use crate::plumbing::removal;
 use crate::plumbing::set::Set;
 
 /// What the user has accepted.
@@ -70,7 +72,7 @@ impl Plan {
     pub(crate) async fn require_safe(&self, accepted: Accepted, is_dry_run: bool) -> Result<(), Failure> {
         for member in &self.members {
             member.require_no_exchange().await?;
-            if let Some(obstacle) = first_restart::obstacle(&member.set.object).filter(|_| !member.left.is_empty()) {
+            if let Some(obstacle) = &member.obstacle {
                 return Err(format!("{obstacle}. Nothing was changed").into());
             }
         }
@@ -91,12 +93,10 @@ impl Plan {
     /// Does what is left to do, and returns what remains of the guardian, in sentences.
     pub(crate) async fn carry_out(&self, accepted: Accepted, mut report: impl FnMut(&str)) -> Result<Vec<String>, Failure> {
         let Set { cluster, namespace, .. } = &self.named;
-        let consent = if accepted.outage { Consent::Given } else { Consent::Needs("--accept-outage") };
-        unpin::hand_back(cluster, namespace, &self.services, false, consent).await?;
         let mut remains = Vec::new();
-        for member in &self.members {
-            remains.extend(remains::after_ending_backups(member).await);
-        }
+        let consent = if accepted.outage { Consent::Given } else { Consent::Needs("--accept-outage") };
+        // Without the controller, a moved Service leads to a replica from here until it has its selector back.
+        unpin::hand_back(cluster, namespace, &self.services, false, consent).await?;
         for member in &self.members {
             member.set.merge(&leaving::exclude(&member.set.object)).await?;
             report(&format!("StatefulSet {} is excluded from all policies", member.set.name()));
@@ -106,26 +106,40 @@ impl Plan {
         services.retain(|service| self.services.iter().any(|own| own.uid() == service.uid()));
         disable::restore_selectors(cluster, namespace, &services, false).await?;
         for member in &self.members {
+            remains.extend(remains::after_ending_backups(member).await);
+        }
+        for member in &self.members {
             if let Some(reserve) = member.reserve() {
                 reserve.try_to_remove().await;
             }
-            match restart::keep_roles(&member.set, &services).await {
-                Err(why) if !accepted.outage => return Err(format!("{why}. Repeat this command, or add --accept-outage").into()),
-                Err(why) => say!("Warning: {why}"),
-                Ok(()) => {}
-            }
-            restart::pods(member, &mut report).await?;
+            removal::keep_roles(&member.set, &services, accepted.outage).await?;
+            restart::pods(member, accepted.outage, &mut report).await?;
             delete_budgets(&member.set).await?;
         }
         for member in &self.members {
             remains.extend(remains::after_removing_reserve(member).await);
             remains.extend(remains::objects(member).await);
         }
-        for member in &self.members {
-            let outcome = member.check_writes().await;
-            report(&outcome.map_err(|why| format!("the guardian's part is removed, but {why}"))?);
-        }
+        self.check_writes(report).await.map_err(|why| format!("the guardian's part is removed, but {why}"))?;
         Ok(remains)
+    }
+
+    /// The pods that have to become primaries again, because a Service will select them.
+    pub(crate) async fn switchovers(&self) -> Result<Vec<String>, Failure> {
+        unpin::pods_without_their_role(&self.named.cluster, &self.named.namespace, &self.services).await
+    }
+
+    /// An error is a clause.
+    async fn check_writes(&self, mut report: impl FnMut(&str)) -> Result<(), String> {
+        let mut without_primary = 0;
+        for member in &self.members {
+            match member.check_writes().await? {
+                Writes::Accepted(pod) => report(&format!("{pod} accepts writes")),
+                Writes::Unchecked(why) => report(&format!("the writes of {} are not checked: {why}", member.set.name())),
+                Writes::NoPrimary => without_primary += 1,
+            }
+        }
+        if without_primary == self.members.len() { Err("no pod of the database is a primary".to_owned()) } else { Ok(()) }
     }
 }
 

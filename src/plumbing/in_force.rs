@@ -2,7 +2,7 @@
 
 use guardian_core::guard_status;
 use guardian_core::policy::{self, Approvals, Policy};
-use guardian_core::request::first_restart;
+use guardian_core::request::{first_restart, leaving};
 use guardian_objects::StatefulSet;
 use kube::ResourceExt as _;
 
@@ -26,10 +26,10 @@ async fn as_the_webhook_acts(cluster: &Cluster, namespace: &str) -> Result<Appro
     let mut approved = Vec::new();
     for policy in &stored {
         let applies = |set: &&StatefulSet| {
-            Policy::choose_for(&stored, &first_restart::included(set)).is_some_and(|(chosen, _)| chosen.name == policy.name)
+            Policy::choose_for(&stored, &leaving::without_exclusion(set)).is_some_and(|(chosen, _)| chosen.name == policy.name)
         };
         let Some(set) = sets.iter().find(applies) else { continue };
-        let restart = first_restart::trial_restart(set, &now().to_string());
+        let restart = first_restart::trial_restart(&now().to_string());
         let restarted: StatefulSet = cluster.merge(namespace, set.name(), &restart, true).await?;
         if guard_status::record(&restarted)
             .is_some_and(|record| record.policy == policy.name && record.revision == policy.revision)

@@ -6,6 +6,8 @@
 //! | `set`, `ledger`, `settled` | one StatefulSet, its ledger, and whether Kubernetes and the guardian have finished with it |
 //! | `emptied`, `preflight` | whether a restart would empty a database, and the task that asks its pods |
 //! | `namespace`, `approve` | enable a namespace, and approve its policies |
+//! | `restart`, `removal` | restart one pod at a time, also to remove the guardian's part |
+//! | `in_force` | which policies are approved, also for a tenant |
 //! | `outage` | whether the controller is down |
 //! | `wait` | how to wait for something |
 //! | `runner`, `exec` | a command in a pod, with the runner and without it |
@@ -33,6 +35,8 @@ pub(crate) mod namespace;
 pub(crate) mod new_claims;
 pub(crate) mod outage;
 pub(crate) mod preflight;
+pub(crate) mod removal;
+pub(crate) mod restart;
 pub(crate) mod runner;
 pub(crate) mod sandbox;
 pub(crate) mod schedules;

@@ -55,6 +55,8 @@ pub const INJECT: &str = "stateful-guardian.io/inject";
 pub const HOLD: &str = "stateful-guardian.io/hold";
 /// Annotation of a StatefulSet while `guardian guard` restarts its pods. Its value is the partition that the StatefulSet had before.
 pub const FIRST_RESTART: &str = "stateful-guardian.io/first-restart";
+/// Annotation of a StatefulSet while a command has replaced its update strategy by `OnDelete`. Its value is the earlier strategy, as JSON.
+pub const OWN_STRATEGY: &str = "stateful-guardian.io/own-update-strategy";
 /// Annotation of a StatefulSet whose [`INJECT`] a command has set, and which a later `guard` may therefore remove. A Service has it while a
 /// command restores its selector.
 pub const UNGUARDED: &str = "stateful-guardian.io/unguarded";

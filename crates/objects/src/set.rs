@@ -17,6 +17,7 @@ models! {
         selector, selector_mut: &LabelSelector = "/spec/selector";
         pod_management_policy: &str = "/spec/podManagementPolicy";
         min_ready_seconds: u64 = "/spec/minReadySeconds";
+        strategy: Option<&Value> = "/spec/updateStrategy";
         strategy_type, strategy_type_mut: &str = "/spec/updateStrategy/type";
         partition, partition_mut: u32 = "/spec/updateStrategy/rollingUpdate/partition";
         template, template_mut: &PodTemplate = "/spec/template";

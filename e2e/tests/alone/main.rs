@@ -14,6 +14,7 @@ mod evicted;
 mod jobs;
 mod kubelet;
 mod large;
+mod leaving;
 mod lost_primary;
 mod nodes;
 mod notifications;

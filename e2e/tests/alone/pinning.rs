@@ -85,7 +85,7 @@ async fn settled(ns: &Namespace) -> Outcome<BTreeMap<String, State>> {
     states.collect()
 }
 
-async fn another_version(image: &str) -> Outcome {
+pub(crate) async fn another_version(image: &str) -> Outcome {
     let guardian = Kubectl { namespace: installation() };
     guardian.run(&["set", "env", "deployment/guardian-webhook", &format!("GUARDIAN_IMAGE={image}")]).await?.ok()?;
     guardian.run(&["rollout", "status", "deployment", "guardian-webhook", "--timeout=55s"]).await?.ok().map(drop)

@@ -4,6 +4,7 @@ mod application;
 mod backups;
 mod exchanges;
 mod first_commit;
+mod leaving;
 mod protection;
 mod updates;
 

@@ -1,10 +1,12 @@
 //! The way in never leaves a database down, and a database that leaves the guardian keeps serving.
 
+mod round_trips;
+
 use std::path::Path;
 use std::time::Duration;
 
 use guardian_e2e::{
-    Done, Failure, Namespace, Outcome, application, eventually, is_guarded, namespace, page, policy, shell_within, uid,
+    Done, Failure, Namespace, Outcome, application, eventually, helm, is_guarded, namespace, page, policy, shell_within, uid,
 };
 use serde_json::{Value, json};
 
@@ -145,18 +147,52 @@ async fn redis_with_a_failover_serves_alone_after_the_changes_in_the_manual() ->
 }
 
 #[tokio::test]
-async fn redis_with_sentinel_is_given_back_as_it_was() -> Outcome {
-    namespace::enabled_within("leave-sentinel", WITHIN, async |ns| {
-        ns.kubectl.apply(&page::root().join("examples/redis-sentinel/statefulset.yaml")).await?;
-        ns.settled("redis").await?;
-        let before = template(ns, "redis").await?;
-        until_redis(ns, "redis-0", "set order paid", "OK").await?;
-        until_redis(ns, "redis-2", "get order", "paid").await?;
-        run(ns, "guard redis --yes").await?.ok()?;
-        assert!(run(ns, "unguard redis --yes").await?.ok()?.stdout.contains("accepts writes"));
-        assert_eq!(template(ns, "redis").await?, before);
-        assert_eq!(ns.kubectl.run(&["get", "poddisruptionbudgets", "-o", "name"]).await?.ok()?.stdout, "");
-        until_redis(ns, "redis-0", "get order", "paid").await
+async fn no_running_pod_stops_until_one_that_is_stuck_in_a_hook_is_back() -> Outcome {
+    namespace::enabled_within("leave-stuck", WITHIN, async |ns| {
+        let hooks = "hooks: {init: {command: [test, '!', -e, /data/stuck]}}";
+        ns.kubectl.apply_objects(&[policy("db", &policy_text("db", hooks), &[]), application("db", 3)]).await?;
+        let strategy = ns.settled("db").await?.spec.and_then(|spec| spec.update_strategy);
+        ns.kubectl.exec("db-0", &["touch", "/data/stuck"]).await?;
+        ns.kubectl.run(&["delete", "pod", "db-0"]).await?.ok()?;
+        run(ns, "unguard db --yes").await?.ok()?;
+
+        let first = ns.ready("db-0").await?.status.and_then(|status| status.conditions).unwrap_or_default();
+        let back = first.into_iter().find(|condition| condition.type_ == "Ready").and_then(|ready| ready.last_transition_time);
+        for other in ["db-1", "db-2"] {
+            let created = ns.ready(other).await?.metadata.creation_timestamp;
+            assert!(back.is_some() && created >= back, "{other} was replaced at {created:?}, and db-0 was back at {back:?}");
+        }
+        assert_eq!(ns.settled("db").await?.spec.and_then(|spec| spec.update_strategy), strategy);
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_release_of_helm_stays_unguarded_in_an_upgrade_and_a_rollback() -> Outcome {
+    namespace::enabled_within("leave-helm", WITHIN, async |ns| {
+        let chart = tempfile::tempdir().map_err(|error| Failure::Run("creating a folder".to_owned(), error))?;
+        let files = "mkdir templates && printf 'apiVersion: v2\\nname: db\\nversion: 1.0.0\\n' > Chart.yaml && \
+                     echo '{{ range .Values.objects }}{{ printf \"---\\n%s\\n\" (toYaml .) }}{{ end }}' > templates/all.yaml";
+        shell_within(chart.path(), files, WITHIN).await?.ok()?;
+        let upgrade = async |note: &str| {
+            let mut set = application("db", 1);
+            set["spec"]["template"]["metadata"]["annotations"] = json!({"note": note});
+            let values = json!({"objects": [policy("db", &policy_text("db", "hooks: {preStop: {command: [sync]}}"), &[]), set]});
+            helm(&ns.name, &["upgrade", "--install", "db", &chart.path().to_string_lossy()], &values).await?.ok()
+        };
+        upgrade("first").await?;
+        ns.settled("db").await?;
+        run(ns, "guard db --yes").await?.ok()?;
+        run(ns, "unguard db --yes").await?.ok()?;
+        let given_back = template(ns, "db").await?;
+        assert!(!given_back.to_string().contains("guardian"), "{given_back}");
+
+        upgrade("second").await?;
+        assert_eq!(template(ns, "db").await?, given_back);
+        helm(&ns.name, &["rollback", "db"], &Value::Null).await?.ok()?;
+        assert_eq!(template(ns, "db").await?, given_back);
+        ns.settled("db").await.map(drop)
     })
     .await
 }

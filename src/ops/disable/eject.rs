@@ -16,6 +16,7 @@ use crate::plumbing::emptied::{self, Outlook};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::set::Set;
 use crate::plumbing::wait::{Found, Wait};
+use crate::plumbing::{removal, restart};
 
 /// Each API server notices only after a moment that a namespace is disabled: usually milliseconds, sometimes seconds. Until then, the webhook
 /// restores what is removed.
@@ -49,11 +50,13 @@ pub(crate) async fn outlooks(cluster: &Cluster, namespace: &str, sets: &[Statefu
 }
 
 /// Restores the user's template, and then the user's partition. In the other order, pods would first restart with the guardian's part.
-pub(crate) async fn eject(cluster: &Cluster, namespace: &str, set: &StatefulSet) -> Result<(), Failure> {
+pub(crate) async fn eject(cluster: &Cluster, namespace: &str, set: &StatefulSet, accepts_outage: bool) -> Result<(), Failure> {
+    let named = Set { cluster: cluster.clone(), namespace: namespace.to_owned(), object: set.clone(), is_dry_run: false };
+    removal::keep_roles(&named, &cluster.services(namespace).await?, accepts_outage).await?;
     restore_template(cluster, namespace, set.clone()).await?;
     let end_restart = async || {
         let set = Set::open(cluster, namespace, set.name()).await?;
-        if guard::has_begun(&set) { guard::end_restart(&set, &set.object).await } else { Ok(Found::Done(())) }
+        if guard::has_begun(&set) { restart::end(&set, &set.object).await } else { Ok(Found::Done(())) }
     };
     let changing = "another writer keeps changing it, so the partition of its first restart stays: try again";
     NOTICED.poll(|_| (), end_restart).await?.or_fail(|_| changing.to_owned())

@@ -4,6 +4,7 @@ use guardian_core::ledger::{self, Capacity, ReserveState};
 use guardian_core::names;
 use guardian_core::policy::{Policy, Poll};
 use guardian_core::request::emptied::Subject;
+use guardian_core::request::leaving;
 use guardian_objects::{Object, StatefulSet};
 
 use crate::ops::check;
@@ -48,9 +49,7 @@ pub(crate) async fn find(cluster: &Cluster, namespace: &str) -> Vec<Reserve> {
 
 /// The policy that selects a StatefulSet, even an excluded one. If that is deleted, the commands of its database's basic policy serve.
 pub(in crate::ops) fn policy_or_basic(set: &StatefulSet, approved: &[Policy], objects: &[Object]) -> Option<Policy> {
-    let mut included = set.clone();
-    included.annotations_mut().retain(|key| key != names::INJECT);
-    let own = Policy::choose_for(approved, &included).map(|(policy, _)| policy.clone());
+    let own = Policy::choose_for(approved, &leaving::without_exclusion(set)).map(|(policy, _)| policy.clone());
     own.or_else(|| Subject::new(set, &Vec::from_iter(objects)).basic_policy())
 }
 

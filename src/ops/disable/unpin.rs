@@ -1,5 +1,6 @@
 //! The part of `guardian disable` that makes Services select their first pod again, after `role.pinned: move`.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use guardian_core::names;
@@ -9,14 +10,15 @@ use guardian_objects::{Pod, Service, StatefulSet, sends_to};
 use serde_json::Value;
 
 use crate::plumbing::cluster::Cluster;
+use crate::plumbing::emptied;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::dry;
 use crate::plumbing::runner::Runner;
 use crate::plumbing::set::Set;
 use crate::plumbing::wait::Wait;
 
-/// How long the first pod may take to get its role label after a switchover.
-const LABELLED: Wait = Wait::within(Duration::from_secs(30)).every(Duration::from_millis(500));
+/// How long the first pod may take to have its role after a switchover.
+const PROMOTED: Wait = Wait::within(Duration::from_secs(30)).every(Duration::from_millis(500));
 /// The hook chooses the successor, and passes over the first pod while that lags.
 const SWITCHOVERS: u32 = 2;
 
@@ -51,12 +53,9 @@ pub(crate) async fn hand_back(
     dry_run: bool,
     consent: Consent,
 ) -> Result<(), Failure> {
-    if services.iter().all(|service| moved_back(service).is_none()) {
-        return Ok(());
-    }
-    let sets = cluster.sets(namespace).await?;
-    for moved in services.iter().filter_map(|service| Moved::of(service, &sets)) {
+    for moved in misplaced(cluster, namespace, services).await? {
         let Moved { service, set, pod, role } = &moved;
+        // An earlier switchover, for another Service, may have been enough.
         if moved.has_role(cluster, namespace).await? {
             continue;
         }
@@ -77,6 +76,31 @@ pub(crate) async fn hand_back(
         say!("warning: {problem}. Check that {pod} has the newest data, and promote it with the database's own command");
     }
     Ok(())
+}
+
+/// The pods for which [`hand_back`] would run `switchover`.
+pub(crate) async fn pods_without_their_role(
+    cluster: &Cluster,
+    namespace: &str,
+    services: &[Service],
+) -> Result<Vec<String>, Failure> {
+    let pods: BTreeSet<String> = misplaced(cluster, namespace, services).await?.into_iter().map(|moved| moved.pod).collect();
+    Ok(Vec::from_iter(pods))
+}
+
+/// The moved Services whose first pod is not the primary.
+async fn misplaced(cluster: &Cluster, namespace: &str, services: &[Service]) -> Result<Vec<Moved>, Failure> {
+    let mut all = Vec::new();
+    if services.iter().all(|service| moved_back(service).is_none()) {
+        return Ok(all);
+    }
+    let sets = cluster.sets(namespace).await?;
+    for moved in services.iter().filter_map(|service| Moved::of(service, &sets)) {
+        if !moved.has_role(cluster, namespace).await? {
+            all.push(moved);
+        }
+    }
+    Ok(all)
 }
 
 /// A Service that selects a role in place of a pod.
@@ -109,15 +133,20 @@ impl Moved {
                 say!("guardian: {error}");
                 break;
             }
-            if LABELLED.is_met(async || self.has_role(cluster, namespace).await).await? {
+            if PROMOTED.is_met(async || self.has_role(cluster, namespace).await).await? {
                 return Ok(true);
             }
         }
         Ok(false)
     }
 
+    /// Asks the pod if it can, because the label is outdated while the controller is down.
     async fn has_role(&self, cluster: &Cluster, namespace: &str) -> Result<bool, Failure> {
-        let pod: Option<Pod> = cluster.read(namespace, &self.pod).await?;
-        Ok(pod.is_some_and(|pod| pod.label(names::ROLE) == Some(&self.role)))
+        let Some(pod) = cluster.read::<Pod>(namespace, &self.pod).await? else { return Ok(false) };
+        let answer = match Runner::of(Set::open(cluster, namespace, &self.set).await?).await {
+            Ok(runner) => emptied::is_primary(&runner.set, &runner.policy, &pod).await,
+            Err(_) => None,
+        };
+        Ok(answer.unwrap_or_else(|| pod.label(names::ROLE) == Some(&self.role)))
     }
 }

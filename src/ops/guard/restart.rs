@@ -2,20 +2,19 @@
 
 use std::time::Duration;
 
-use guardian_cluster::managers;
 use guardian_cluster::revision::REVISION;
 use guardian_core::guard_status;
 use guardian_core::names;
-use guardian_core::request::first_restart::{self, Step};
-use guardian_core::request::{leaving, trial_pod};
+use guardian_core::request::{first_restart, leaving, trial_pod};
 use guardian_objects::{Pod, StatefulSet};
 use jiff::SignedDuration;
 
 use super::member::Member;
 use super::trial;
-use crate::plumbing::cluster::call;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::now;
+use crate::plumbing::removal::Removal;
+use crate::plumbing::restart::{is_updated, take, unavailable};
 use crate::plumbing::set::Set;
 use crate::plumbing::settled::View;
 use crate::plumbing::wait::{self, Found, Wait};
@@ -24,7 +23,7 @@ use crate::plumbing::wait::{self, Found, Wait};
 const POLICY_KNOWN: Wait = Wait::within(Duration::from_secs(30));
 
 /// How long the pods may take to be ready again after the change was taken back.
-const TAKEN_BACK: Duration = Duration::from_mins(15);
+const TAKEN_BACK: Wait = Wait::within(Duration::from_mins(15));
 
 /// Whether the pods of a StatefulSet still have to restart.
 pub(crate) fn is_needed(set: &Set) -> bool {
@@ -33,7 +32,8 @@ pub(crate) fn is_needed(set: &Set) -> bool {
 
 /// Whether the template has the guardian's part, and no command has begun to remove it.
 fn is_written(set: &StatefulSet) -> bool {
-    guard_status::record(set).is_some() && set.annotation(names::UNGUARDED).is_none()
+    let is_leaving = set.annotation(names::UNGUARDED).is_some() && set.annotation(names::INJECT).is_some();
+    guard_status::record(set).is_some() && !is_leaving
 }
 
 /// Whether an earlier command has begun the restart, and has not ended it.
@@ -48,26 +48,56 @@ pub(super) fn is_left(set: &Set, ordinal: u32, pod: &Pod) -> bool {
     is_needed(set) && !is_done && first_restart::reaches(&set.object, ordinal)
 }
 
-/// Proves that guarded pods can start on the nodes of this StatefulSet. No pod is restarted yet.
-pub(super) async fn try_out(member: &Member, report: &mut impl FnMut(&str)) -> Result<(), Failure> {
-    let set = member.set.reread().await?;
-    if is_written(&set.object) {
-        return Ok(());
-    }
-    let guarded = until_webhook_writes(&set.clone().with_dry_run(true)).await?;
-    match trial::on_each_node(&set, &guarded, report).await? {
-        Some(obstacle) => {
-            // Otherwise, the next change of the template would stop the database.
-            set.merge(&leaving::exclude(&set.object)).await?;
-            Err(format!("{obstacle}. No pod was restarted, and {}", until_repeated(&set)).into())
+/// Restarts the pods of a database. If a node cannot run the guardian's part, no pod stays down, and the members that are not guarded
+/// are excluded from their policies. Otherwise, the next change of their templates would stop them.
+pub(super) async fn database(members: &[Member], report: &mut impl FnMut(&str)) -> Result<(), Failure> {
+    let Some(obstacle) = restart_until_obstacle(members, report).await? else { return Ok(()) };
+    let mut excluded = Vec::new();
+    for member in members {
+        if exclude_unless_written(&member.set).await? {
+            excluded.push(member.set.name());
         }
-        None => Ok(()),
     }
+    Err(format!("{obstacle}. No policy applies to {} until you repeat this command", excluded.join(", ")).into())
 }
 
-pub(super) async fn pods(member: &Member, report: &mut impl FnMut(&str)) -> Result<(), Failure> {
+async fn restart_until_obstacle(members: &[Member], report: &mut impl FnMut(&str)) -> Result<Option<String>, Failure> {
+    for member in members {
+        if let Some(obstacle) = try_out(member, report).await? {
+            return Ok(Some(format!("{obstacle}. No pod was restarted")));
+        }
+    }
+    for member in members {
+        if let Some(obstacle) = pods(member, report).await? {
+            take_back(member, report).await.map_err(|error| format!("{obstacle}. The change is not yet taken back: {error}"))?;
+            return Ok(Some(format!("{obstacle}. The change is taken back")));
+        }
+    }
+    Ok(None)
+}
+
+async fn exclude_unless_written(set: &Set) -> Result<bool, Failure> {
+    let set = set.reread().await?;
+    if is_written(&set.object) {
+        return Ok(false);
+    }
+    set.merge(&leaving::exclude(&set.object)).await.map(|_| true)
+}
+
+/// Returns why guarded pods could not start on the nodes of this StatefulSet. No pod is restarted yet.
+async fn try_out(member: &Member, report: &mut impl FnMut(&str)) -> Result<Option<String>, Failure> {
+    let set = member.set.reread().await?;
+    if is_written(&set.object) {
+        return Ok(None);
+    }
+    let guarded = until_webhook_writes(&set.clone().with_dry_run(true)).await?;
+    trial::on_each_node(&set, &guarded, report).await
+}
+
+/// Returns why a restarted pod cannot run the guardian's part.
+async fn pods(member: &Member, report: &mut impl FnMut(&str)) -> Result<Option<String>, Failure> {
     if !is_needed(&member.set.reread().await?) {
-        return Ok(());
+        return Ok(None);
     }
     until_webhook_writes(&member.set).await?;
     wait::follow(report, async || step(member).await).await
@@ -96,86 +126,39 @@ async fn begin(set: &Set) -> Result<Found<StatefulSet>, Failure> {
     Ok(changed.map_or(Found::Pending(String::new()), Found::Done))
 }
 
-async fn step(member: &Member) -> Result<Found<()>, Failure> {
-    let set = &member.set;
+async fn step(member: &Member) -> Result<Found<Option<String>>, Failure> {
     let view = member.set.view().await?;
     if let Some(obstacle) = view.pods.values().filter(|pod| is_updated(&view, pod)).find_map(trial_pod::obstacle) {
-        take_back(set).await?;
-        return Err(format!("{obstacle}. The change is taken back, and {}", until_repeated(set)).into());
+        return Ok(Found::Done(Some(obstacle)));
     }
     let pods = view.pods.iter().map(|(ordinal, pod)| (*ordinal, facts(member, &view, *ordinal, pod))).collect();
-    take(first_restart::next(&view.set, &pods), set, &view).await
+    Ok(match take(first_restart::next(&view.set, &pods), &member.set, &view).await? {
+        Found::Done(()) => Found::Done(None),
+        Found::Pending(why) => Found::Pending(why),
+    })
 }
 
-/// Carries out one step of a restart.
-pub(in crate::ops) async fn take(step: Step, set: &Set, view: &View) -> Result<Found<()>, Failure> {
-    match step {
-        Step::Wait(why) => return Ok(Found::Pending(why)),
-        Step::Lower { partition, .. } => drop(set.merge(&first_restart::with_partition(&view.set, partition)).await?),
-        Step::Delete(ordinal) => {
-            if let Some(pod) = view.pods.get(&ordinal) {
-                set.delete_pod(pod).await?;
-            }
-        }
-        Step::End => return end(set, &view.set).await,
-    }
-    Ok(Found::when(false))
-}
-
-/// Restores the user's template and partition, and waits until the pods that were stuck in the guardian's part are ready without it.
-async fn take_back(set: &Set) -> Result<(), Failure> {
+/// Restores the user's template, replaces the pods that have the guardian's part, and then restores the user's partition.
+async fn take_back(member: &Member, report: &mut impl FnMut(&str)) -> Result<(), Failure> {
+    let set = &member.set;
+    let primaries = Vec::from_iter(member.primaries().into_iter().map(str::to_owned));
+    let mut removal = Removal::new(set, Some(&member.policy), &primaries);
     let advance = async || {
         let view = set.view().await?;
-        if view.is_guarded() {
-            let earlier = view.pods.values().find(|pod| pod.label(names::GUARDED).is_none());
-            set.merge(&leaving::take_back(&view.set, earlier)).await?;
-            return Ok(Found::Pending("the template still has the guardian's part".to_owned()));
+        if !view.is_guarded() {
+            return removal.step(&view).await;
         }
-        if first_restart::unfinished(&view.set).is_some() {
-            end(set, &view.set).await?;
-            return Ok(Found::Pending("the partition is not restored".to_owned()));
-        }
-        let is_stuck = |pod: &&Pod| pod.label(names::GUARDED).is_some() && leaving::is_down(pod);
-        for pod in view.pods.values().filter(is_stuck).filter(|_| view.set.present_revision().is_some()) {
-            set.delete_pod(pod).await?;
-        }
-        let is_up = |ordinal: &u32| view.pods.get(ordinal).is_some_and(|pod| pod.is_ready() && !pod.is_deleted());
-        let down = view.set.ordinals().find(|ordinal| !is_up(ordinal));
-        Ok(down.map_or(Found::Done(()), |ordinal| Found::Pending(format!("{} is not ready", names::pod(set.name(), ordinal)))))
+        let earlier = view.pods.values().find(|pod| pod.label(names::GUARDED).is_none());
+        set.merge(&leaving::take_back(&view.set, earlier)).await?;
+        Ok(Found::Pending("taking the change back".to_owned()))
     };
-    let name = set.name();
-    let taken_back = wait::until("the database without the guardian", TAKEN_BACK, advance).await;
-    taken_back.map_err(|error| format!("{error}. `guardian unguard -n {} {name}` goes on with that", set.namespace).into())
-}
-
-fn until_repeated(set: &Set) -> String {
-    format!("StatefulSet {} is excluded from its policy until you repeat this command", set.name())
-}
-
-/// Whether a pod has the present template of its StatefulSet.
-pub(in crate::ops) fn is_updated(view: &View, pod: &Pod) -> bool {
-    pod.label(REVISION) == Some(view.set.update_revision())
-}
-
-/// Restores the user's partition, unless the StatefulSet has changed since it was `stored` like this.
-pub(in crate::ops) async fn end(set: &Set, stored: &StatefulSet) -> Result<Found<()>, Failure> {
-    let Some(changed) = set.merge(&first_restart::end(stored)).await? else { return Ok(Found::when(false)) };
-    // Otherwise a server-side apply that changes the partition would be refused.
-    let api = set.cluster.api_for::<StatefulSet>(&set.namespace);
-    let metadata = changed.object_meta();
-    let restored = managers::restore(&api, &metadata, managers::others(&metadata));
-    call(format!("give the fields of StatefulSet {} back", set.name()), restored).await.map(Found::Done)
+    let go_on = format!("`guardian unguard -n {} {}` goes on with that", set.namespace, set.name());
+    TAKEN_BACK.poll(report, advance).await?.or_fail(|why| format!("{why}. {go_on}"))
 }
 
 fn facts(member: &Member, view: &View, ordinal: u32, pod: &Pod) -> first_restart::Pod {
     let is_updated = is_updated(view, pod);
-    let unsettled = if pod.is_deleted() {
-        Some("is stopping".to_owned())
-    } else if pod.is_ready() {
-        is_updated.then(|| view.start_unfinished(ordinal, pod)).flatten()
-    } else {
-        Some("is not ready".to_owned())
-    };
+    let unsettled = unavailable(pod).or_else(|| is_updated.then(|| view.start_unfinished(ordinal, pod)).flatten());
     first_restart::Pod { is_updated, is_primary: member.primaries().contains(&pod.name()), unsettled }
 }
 

@@ -12,7 +12,7 @@ use guardian_objects::{CronJob, Object, Pod, Service};
 use crate::ops::backup::schedule;
 use crate::ops::disable::reserves::Reserve;
 use crate::plumbing::emptied::{self, Outlook, container};
-use crate::plumbing::exec::{self, Direct};
+use crate::plumbing::exec::{self, Direct, ExecError};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::printable;
 use crate::plumbing::set::Set;
@@ -33,12 +33,27 @@ pub(crate) struct Member {
     pub(crate) outlook: Outlook,
     /// The CronJobs of its backups, as far as the caller may read them.
     pub(crate) cron_jobs: Vec<CronJob>,
+    /// The ConfigMaps that announce its scheduled backups, which a tenant can also read.
+    pub(crate) announcements: Vec<String>,
+    /// Why its pods cannot all be restarted one at a time.
+    pub(super) obstacle: Option<String>,
+}
+
+/// What the check of the writes has found in one StatefulSet.
+pub(super) enum Writes {
+    /// This pod accepts them.
+    Accepted(String),
+    /// The StatefulSet has only replicas.
+    NoPrimary,
+    /// They are not checked, for the reason in this clause.
+    Unchecked(String),
 }
 
 impl Member {
     pub(super) async fn examine(set: Set, policy: Option<Policy>, around: &[Object]) -> Result<Self, Failure> {
         let mut pods = set.view().await?.pods;
         let primaries = primaries(&set, policy.as_ref(), pods.values()).await;
+        let held = leaving::held_by_partition(&set.object, &pods);
         let has_our_part = !admission::eject(&set.object).is_empty();
         pods.retain(|ordinal, pod| {
             (has_our_part || pod.label(names::GUARDED).is_some()) && first_restart::reaches(&set.object, *ordinal)
@@ -47,8 +62,10 @@ impl Member {
         let without_hooks = policy.as_ref().filter(|policy| !policy.prepares_data());
         let outlook = emptied::outlook(&set, without_hooks, around, |ordinal| pods.contains_key(&ordinal)).await?;
         let cron_jobs = schedule::cron_jobs(&set.cluster, &set.namespace, set.name()).await.unwrap_or_default();
+        let announcements = schedule::announcements(&set).await.unwrap_or_default();
+        let obstacle = held.or_else(|| first_restart::obstacle(&set.object).filter(|_| !pods.is_empty()));
         let left = pods.values().map(|pod| pod.name().to_owned()).collect();
-        Ok(Self { set, policy, left, primaries, outlook, cron_jobs })
+        Ok(Self { set, policy, left, primaries, outlook, cron_jobs, announcements, obstacle })
     }
 
     /// Only the controller releases the pods of an exchange that is abandoned.
@@ -59,53 +76,58 @@ impl Member {
     }
 
     pub(super) fn dependences(&self, services: &[Service]) -> Vec<Dependence> {
-        let primary = self.primaries.first().map(String::as_str);
-        let mut all = leaving::dependences(&self.set.object, services, primary);
-        let fails_over = self.policy.as_ref().is_some_and(|policy| policy.take_over().is_some());
-        all.extend(primary.filter(|_| fails_over).and_then(|primary| leaving::misdirected(&self.set.object, services, primary)));
-        all
+        leaving::dependences(&self.set.object, self.policy.as_ref(), services, self.primaries.first().map(String::as_str))
+    }
+
+    pub(crate) fn has_backups(&self) -> bool {
+        !self.cron_jobs.is_empty() || !self.announcements.is_empty()
     }
 
     pub(crate) fn reserve(&self) -> Option<Reserve> {
         Reserve::of(&self.set, self.policy.clone()?)
     }
 
-    /// Runs the policy's `writes` in the primaries. The result is a line for the user, and an error is a clause.
-    pub(super) async fn check_writes(&self) -> Result<String, String> {
-        let name = self.set.name();
+    /// Runs the policy's `writes` in the primaries. An error is a clause.
+    pub(super) async fn check_writes(&self) -> Result<Writes, String> {
         let Some((policy, writes)) = self.policy.as_ref().and_then(|policy| Some((policy, policy.writes.as_deref()?))) else {
-            return Ok(format!("no command of a policy checks whether {name} accepts writes"));
+            return Ok(Writes::Unchecked("no policy has a command for that".to_owned()));
         };
         if self.set.object.replicas() == 0 {
-            return Ok(format!("{name} has no pod, so its writes are not checked"));
+            return Ok(Writes::Unchecked("it has no pod".to_owned()));
         }
-        let attempt = async || {
-            let pods = self.set.view().await?.pods;
-            let mut writers = primaries(&self.set, Some(policy), pods.values()).await;
-            if policy.role.is_none() {
-                writers.extend(self.set.pod_names().take(1));
-            } else if writers.is_empty() && self.primaries.is_empty() {
-                return Ok(Found::Done(format!("{name} has no primary, so its writes are not checked")));
-            }
-            let mut why = "no pod is a primary".to_owned();
-            for pod in pods.values().filter(|pod| writers.iter().any(|writer| writer == pod.name())) {
-                match self.run(policy, writes, pod).await {
-                    Ok(()) => return Ok(Found::Done(format!("{} accepts writes", pod.name()))),
-                    Err(error) => why = format!("{}: {error}", pod.name()),
-                }
-            }
-            Ok(Found::Pending(why))
-        };
-        match WRITABLE.poll(|_| (), attempt).await.map_err(|error| format!("its writes could not be checked: {error}"))? {
-            Found::Done(line) => Ok(line),
-            Found::Pending(why) => Err(format!("StatefulSet {name} does not accept writes: {why}")),
+        if policy.inject.shell.is_some() {
+            return Ok(Writes::Unchecked("the commands of its policy need `inject.shell`".to_owned()));
+        }
+        let found = WRITABLE.poll(|_| (), async || self.try_to_write(policy, writes).await).await;
+        match found.map_err(|error| format!("its writes could not be checked: {error}"))? {
+            Found::Done(writes) => Ok(writes),
+            Found::Pending(why) => Err(format!("StatefulSet {} does not accept writes: {why}", self.set.name())),
         }
     }
 
-    async fn run(&self, policy: &Policy, Poll { probe, env, .. }: &Poll, pod: &Pod) -> Result<(), String> {
+    async fn try_to_write(&self, policy: &Policy, writes: &Poll) -> Result<Found<Writes>, Failure> {
+        let pods = self.set.view().await?.pods;
+        let mut writers = primaries(&self.set, Some(policy), pods.values()).await;
+        if policy.role.is_none() {
+            writers.extend(self.set.pod_names().take(1));
+        }
+        if let Some(why) = leaving::broken_roles(&self.primaries, &writers) {
+            return Ok(Found::Pending(why));
+        }
+        let mut found = Found::Done(Writes::NoPrimary);
+        for pod in pods.values().filter(|pod| writers.iter().any(|writer| writer == pod.name())) {
+            match self.run(policy, writes, pod).await {
+                Ok(()) => return Ok(Found::Done(Writes::Accepted(pod.name().to_owned()))),
+                Err(error) => found = Found::Pending(format!("{}: {}", pod.name(), printable(&error.to_string()))),
+            }
+        }
+        Ok(found)
+    }
+
+    async fn run(&self, policy: &Policy, Poll { probe, env, .. }: &Poll, pod: &Pod) -> Result<(), ExecError> {
         let container = container(&self.set, policy, probe.container.as_ref());
         let command = Direct { name: "writes", program: &probe.program, container, env, timeout: probe.timeout };
-        command.run(&self.set, pod.name(), exec::tools(pod)).await.map(drop).map_err(|error| printable(&error.to_string()))
+        command.run(&self.set, pod.name(), exec::tools(pod)).await.map(drop)
     }
 }
 

@@ -1,14 +1,14 @@
 //! Ends the backups and the reserves of a database that leaves the guardian. Each function returns sentences about what remains.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use guardian_core::backup::steps::LOG;
+use guardian_core::request::leaving;
 use guardian_core::{ledger, names};
 use guardian_objects::{ConfigMap, Object};
 
 use super::member::Member;
-use crate::ops::backup::{postgres, schedule};
+use crate::ops::backup::postgres;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::runner::Runner;
 use crate::plumbing::set::Set;
@@ -17,12 +17,11 @@ use crate::plumbing::set::Set;
 pub(super) async fn after_ending_backups(member: &Member) -> Vec<String> {
     let set = &member.set;
     let mut remains = Vec::new();
-    let homes = BTreeSet::from_iter(member.cron_jobs.iter().map(|job| job.namespace()));
     let mut manifests: Vec<Object> = member.cron_jobs.iter().cloned().map(Into::into).collect();
-    for name in schedule::announcements(set).await.unwrap_or_default() {
-        manifests.extend(set.cluster.read::<ConfigMap>(&set.namespace, &name).await.ok().flatten().map(Into::into));
+    for name in &member.announcements {
+        manifests.extend(set.cluster.read::<ConfigMap>(&set.namespace, name).await.ok().flatten().map(Into::into));
     }
-    if homes.is_empty() && !manifests.is_empty() {
+    if member.cron_jobs.is_empty() && !manifests.is_empty() {
         remains.push(
             "The CronJobs of its backups, which you may not see. They fail from now on, so ask an administrator to delete them."
                 .to_owned(),
@@ -74,6 +73,10 @@ pub(super) async fn objects(Member { set, policy, .. }: &Member) -> Vec<String> 
     let name = set.name();
     let in_git = set.object.gitops().map(|tool| format!(" Commit it to Git, so that {tool} keeps it.")).unwrap_or_default();
     let mut all = vec![format!("The annotation `{}: \"false\"` of StatefulSet {name}.{in_git}", names::INJECT)];
+    if set.reread().await.is_ok_and(|set| set.object.annotation(names::UNGUARDED).is_some()) {
+        all.push(format!("Its annotation {}, which allows `guardian guard` to remove both.", names::UNGUARDED));
+    }
+    all.extend(leaving::traces(policy.as_ref()).map(str::to_owned));
     if let Some(policy) = policy.as_ref().map(|policy| policy.name.as_str())
         && exists(set, policy).await
     {

@@ -60,7 +60,7 @@ fn warnings_of_deletion(policy: &Policy, namespace: &str) -> Vec<String> {
         format!("without policy {name}, nothing chooses a primary: writes stop when the present one restarts")
     } else if policy.prepares_data() && policy.engine().is_some() {
         format!("without policy {name}, nothing starts or joins the members of its cluster after a restart")
-    } else if policy.role.is_some() && policy.engine().is_none() {
+    } else if policy.role.is_some() {
         format!("without policy {name}, new pods get no label {}, and a Service that selects it loses them", names::ROLE)
     } else {
         return Vec::new();

@@ -39,6 +39,8 @@ pub enum Step {
     },
     /// It deletes the pod with this ordinal, because the update strategy is `OnDelete`.
     Delete(u32),
+    /// It applies [`on_delete`].
+    TakeOver,
     /// It applies [`end`].
     End,
 }
@@ -83,11 +85,12 @@ pub fn begin(set: &StatefulSet, now: &str) -> Value {
     with_changed_template(set, inclusion(set), Some(now))
 }
 
-/// The merge patch of a dry run that shows what the webhook would write. Unlike [`begin`], it meets no conflict.
+/// The merge patch of a dry run that shows what the webhook would write, also into an excluded StatefulSet. Unlike [`begin`], it meets no
+/// conflict. It removes the template's record, so a record in the result comes from the webhook, and not from the user's manifest.
 #[must_use]
-pub fn trial_restart(set: &StatefulSet, now: &str) -> Value {
-    let template = json!({"metadata": {"annotations": {names::RESTARTED_AT: now}}});
-    json!({"metadata": {"annotations": inclusion(set)}, "spec": {"template": template}})
+pub fn trial_restart(now: &str) -> Value {
+    let template = json!({"metadata": {"annotations": {names::RESTARTED_AT: now, names::INJECTED: null}}});
+    json!({"metadata": {"annotations": {names::INJECT: null}}, "spec": {"template": template}})
 }
 
 /// The annotations that end an exclusion by `guardian unguard`, or by a `guard` that has taken its change back.
@@ -116,11 +119,26 @@ pub(super) fn with_changed_template(set: &StatefulSet, mut annotations: Annotati
     json!({"metadata": {"resourceVersion": set.resource_version(), "annotations": annotations}, "spec": spec})
 }
 
+/// The merge patch that leaves the replacement of all pods to the command. [`end`] restores the user's strategy.
+#[must_use]
+pub fn on_delete(set: &StatefulSet) -> Value {
+    let annotations = json!({names::OWN_STRATEGY: json!(set.strategy()).to_string()});
+    let metadata = json!({"resourceVersion": set.resource_version(), "annotations": annotations});
+    json!({"metadata": metadata, "spec": {"updateStrategy": {"type": "OnDelete", "rollingUpdate": null}}})
+}
+
 /// The merge patch that ends the restart.
 #[must_use]
 pub fn end(set: &StatefulSet) -> Value {
-    let metadata = json!({"resourceVersion": set.resource_version(), "annotations": {names::FIRST_RESTART: null}});
-    json!({"metadata": metadata, "spec": spec_with_partition(set, unfinished(set).unwrap_or_default())})
+    let annotations = json!({names::FIRST_RESTART: null, names::OWN_STRATEGY: null});
+    let metadata = json!({"resourceVersion": set.resource_version(), "annotations": annotations});
+    let partition = unfinished(set).unwrap_or_default();
+    let own_strategy = set.annotation(names::OWN_STRATEGY).and_then(|text| serde_json::from_str::<Value>(text).ok());
+    let Some(mut strategy) = own_strategy.filter(|_| is_on_delete(set)) else {
+        return json!({"metadata": metadata, "spec": spec_with_partition(set, partition)});
+    };
+    json_patch::merge(&mut strategy, &json!({"type": "RollingUpdate", "rollingUpdate": {"partition": partition}}));
+    json!({"metadata": metadata, "spec": {"updateStrategy": strategy}})
 }
 
 /// The merge patch that sets the partition. It fails if the StatefulSet has changed since it was read.
@@ -195,7 +213,7 @@ mod tests {
                     ordinal
                 }
                 Step::Delete(ordinal) => ordinal,
-                Step::Wait(why) => panic!("{why}"),
+                step @ (Step::Wait(_) | Step::TakeOver) => panic!("{step:?}"),
                 Step::End => break,
             };
             pods.remove(&ordinal);

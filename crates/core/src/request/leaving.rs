@@ -9,12 +9,28 @@ use serde_json::{Value, json};
 
 use super::first_restart::{self, Annotations, Step};
 use crate::pinned::{Pin, Selector};
-use crate::policy::opt_out;
+use crate::policy::{Policy, opt_out};
 use crate::switching::{Switch, usual_selector};
 use crate::{guard_status, names};
 
 /// The page with the changes that let a database serve without the guardian.
 const PAGE: &str = "docs/leaving.md";
+
+/// Words in a command line that leave the start of a cluster to the guardian, with what is not done without it, and the remedy.
+const STARTED_BY_GUARDIAN: [(&str, &str, &str); 2] = [
+    (
+        "--group-replication-start-on-boot=OFF",
+        "starts their Group Replication",
+        "Let MySQL join at its start, with `group_replication_start_on_boot`, and start the group by hand after all pods were down",
+    ),
+    (
+        "/run/mysqld/first",
+        "chooses the first member after all were down",
+        "Let the command line start the cluster in the pod whose grastate.dat has `safe_to_bootstrap: 1`",
+    ),
+];
+/// The built-in policies that tell a Redis its primary, and that keep a key and a file of their own in it.
+const FULL_REDIS: [&str; 2] = ["redis", "redis-failover"];
 
 /// A part of the manifests that works only with the guardian.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,8 +43,10 @@ pub struct Dependence {
 
 /// Why the writes of a database would stop without the guardian. `primary` is the pod that accepts them now, if that is known.
 #[must_use]
-pub fn dependences(set: &StatefulSet, services: &[Service], primary: Option<&str>) -> Vec<Dependence> {
+pub fn dependences(set: &StatefulSet, policy: Option<&Policy>, services: &[Service], primary: Option<&str>) -> Vec<Dependence> {
     let name = set.name();
+    let fails_over = policy.is_some_and(|policy| policy.take_over().is_some());
+    let misdirected = primary.filter(|_| fails_over).and_then(|primary| misdirected(set, services, primary));
     let primary = primary.unwrap_or("PRIMARY");
     let of_service = |(service, role): (&Service, String)| Dependence {
         harm: format!("Service {} selects the role {role} of StatefulSet {name}, which only the guardian sets", service.name()),
@@ -38,13 +56,20 @@ pub fn dependences(set: &StatefulSet, services: &[Service], primary: Option<&str
             names::POD_NAME
         ),
     };
-    let mut all: Vec<Dependence> = services_of_roles(set, services).map(of_service).collect();
+    let mut all: Vec<Dependence> = services_of_roles(set, services).map(of_service).chain(misdirected).collect();
     let own = guard_status::ejected(set).unwrap_or_else(|_| set.clone());
-    if set.replicas() > 1 && own.pod_spec().containers().iter().any(waits_for_unconfigured_replica) {
+    let words: Vec<&str> = own.pod_spec().containers().iter().flat_map(Container::command_and_args).collect();
+    let line = words.join(" ");
+    let is_connected_by_us = FULL_REDIS.contains(&engine(policy)) || waits_for_replica(&line);
+    if set.replicas() > 1 && is_connected_by_us && !names_redis_primary(&line) {
         all.push(Dependence {
-            harm: format!("the pods of StatefulSet {name} accept writes only with a replica, which only the guardian connects"),
+            harm: format!("only the guardian connects the replicas of StatefulSet {name} to their primary"),
             remedy: format!("Start all pods but {primary} with `--replicaof`, as {PAGE} shows"),
         });
+    }
+    for (_, task, remedy) in STARTED_BY_GUARDIAN.iter().filter(|(words, ..)| line.contains(words)) {
+        let harm = format!("the pods of StatefulSet {name} wait for the guardian, which {task}");
+        all.push(Dependence { harm, remedy: (*remedy).to_owned() });
     }
     if own.pod_spec().all_containers().any(mentions_our_files) {
         all.push(Dependence {
@@ -53,6 +78,24 @@ pub fn dependences(set: &StatefulSet, services: &[Service], primary: Option<&str
         });
     }
     all
+}
+
+fn engine(policy: Option<&Policy>) -> &'static str {
+    policy.and_then(Policy::engine).map(|(name, _)| name).unwrap_or_default()
+}
+
+/// What the hooks of a built-in policy have written into the database, as a sentence.
+#[must_use]
+pub fn traces(policy: Option<&Policy>) -> Option<&'static str> {
+    match engine(policy) {
+        "postgres" => Some(
+            "The settings `primary_conninfo` and `restore_command`, and a line for replication in pg_hba.conf, which the standbys need.",
+        ),
+        name if FULL_REDIS.contains(&name) => {
+            Some("The key `guardian` in Redis, and a file guardian-epoch beside its data. You can delete both.")
+        }
+        _ => None,
+    }
 }
 
 /// The Services whose author selects a role of this StatefulSet, with that role. One that the guardian has moved there is moved back instead.
@@ -71,8 +114,7 @@ pub fn pinned_pods(set: &StatefulSet, services: &[Service]) -> Vec<String> {
 }
 
 /// The user has replaced a role by the name of a pod, and a failover has moved the primary since.
-#[must_use]
-pub fn misdirected(set: &StatefulSet, services: &[Service], primary: &str) -> Option<Dependence> {
+fn misdirected(set: &StatefulSet, services: &[Service], primary: &str) -> Option<Dependence> {
     let is_moved = services_of(set, services).any(|(service, _)| service.annotation(names::PINNED).is_some());
     let pinned = pinned_pods(set, services);
     let first = pinned.first().filter(|_| !is_moved && pinned.iter().all(|pod| pod != primary))?;
@@ -90,12 +132,14 @@ pub fn services_of<'s>(set: &StatefulSet, services: &'s [Service]) -> impl Itera
     services.iter().map(with_selector).filter(move |(_, selector)| sends_to(selector, &labels))
 }
 
-/// Redis has no replica after a restart, unless its command line names a primary.
-fn waits_for_unconfigured_replica(container: &Container) -> bool {
-    let line = container.command_and_args().join(" ");
+fn waits_for_replica(line: &str) -> bool {
     let words: Vec<&str> = line.split_whitespace().collect();
-    let waits = words.windows(2).any(|pair| matches!(pair, ["--min-replicas-to-write", count] if *count != "0"));
-    waits && !["replicaof", "slaveof", "cluster-enabled"].iter().any(|word| line.contains(word))
+    words.windows(2).any(|pair| matches!(pair, ["--min-replicas-to-write", count] if *count != "0"))
+}
+
+/// Redis has no replica after a restart, unless its command line names a primary.
+fn names_redis_primary(line: &str) -> bool {
+    ["replicaof", "slaveof", "cluster-enabled"].iter().any(|word| line.contains(word))
 }
 
 fn mentions_our_files(container: &Container) -> bool {
@@ -121,6 +165,14 @@ pub fn refusal(dependences: &[Dependence]) -> String {
 #[must_use]
 pub fn exclude(set: &StatefulSet) -> Value {
     json!({"metadata": {"annotations": exclusion(set)}})
+}
+
+/// The StatefulSet as its policy would select it, whoever has excluded it.
+#[must_use]
+pub fn without_exclusion(set: &StatefulSet) -> StatefulSet {
+    let mut included = set.clone();
+    included.annotations_mut().retain(|key| key != names::INJECT);
+    included
 }
 
 /// An exclusion that the user has written stays the user's.
@@ -169,9 +221,39 @@ pub fn next(set: &StatefulSet, pods: &BTreeMap<u32, first_restart::Pod>, down: &
     let Some(ordinal) = down.iter().copied().filter(is_left).min().filter(|_| set.present_revision().is_some()) else {
         return first_restart::next(set, pods);
     };
-    // Below the partition, Kubernetes would create the pod from its old template again.
     let partition = ordinal.saturating_sub(set.first_ordinal());
-    if partition < set.partition() { Step::Lower { partition, ordinal } } else { Step::Delete(ordinal) }
+    if partition >= set.partition() {
+        return Step::Delete(ordinal);
+    }
+    // Below the partition, Kubernetes would create the pod from its old template again. A lower partition also releases the pods above
+    // this one, which may be the last ones that run.
+    let would_release_others = pods.range(ordinal + 1..).any(|(_, pod)| !pod.is_updated);
+    if would_release_others { Step::TakeOver } else { Step::Lower { partition, ordinal } }
+}
+
+/// The refusal if the user's own partition would leave the guardian's part in some of these pods.
+#[must_use]
+pub fn held_by_partition(set: &StatefulSet, pods: &BTreeMap<u32, Pod>) -> Option<String> {
+    let is_held = |(ordinal, pod): &(&u32, &Pod)| pod.label(names::GUARDED).is_some() && !first_restart::reaches(set, **ordinal);
+    let held: Vec<&str> = pods.iter().filter(is_held).map(|(_, pod)| pod.name()).collect();
+    (!held.is_empty()).then(|| {
+        format!(
+            "the partition of StatefulSet {} would keep the guardian's part in {}. Finish that update first, by setting \
+             `updateStrategy.rollingUpdate.partition` to 0",
+            set.name(),
+            held.join(", ")
+        )
+    })
+}
+
+/// Why a database is not whole after its restart, given the primaries that a StatefulSet had before, and those that it has now.
+#[must_use]
+pub fn broken_roles(before: &[String], now: &[String]) -> Option<String> {
+    match (before, now) {
+        ([_, ..], []) => Some("no pod is a primary".to_owned()),
+        ([_], [_, _, ..]) => Some(format!("several pods are primaries: {}", now.join(", "))),
+        _ => None,
+    }
 }
 
 #[cfg(test)]

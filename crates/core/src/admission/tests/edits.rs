@@ -77,8 +77,12 @@ fn many_edits_are_counted_and_do_not_hide_an_image() {
 #[test]
 fn the_deletion_of_a_policy_is_allowed_and_warns_if_a_database_may_need_it() {
     let map = json!({"metadata": {"name": "redis-policy", "labels": {names::POLICY: "true"}}});
-    for (text, warns) in [("from: redis-failover@6", true), ("role: {command: [role]}", true), ("from: postgres-basic@5", false)]
-    {
+    for (text, warns) in [
+        ("from: redis-failover@6", true),
+        ("role: {command: [role]}", true),
+        ("from: postgres-basic@5", true),
+        ("from: rabbitmq-basic@1", false),
+    ] {
         let verdict = validated("ConfigMap", "DELETE", &map, &Value::Null, &facts(Some(&policy(text))));
         assert_eq!((&verdict.decision, verdict.reason), (&Decision::Allowed, Reason::PolicyDeleted));
         assert_eq!(verdict.warnings.concat().contains("guardian unguard -n redis"), warns, "{text}");
