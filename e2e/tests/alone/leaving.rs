@@ -40,7 +40,7 @@ async fn is_refused(ns: &Namespace, remedy: &str) -> Outcome {
 /// Mounts the folder with the emptyDirs of every node with this option.
 async fn remount(option: &str) -> Outcome {
     shell(&format!(
-        r#"for n in 0 1 2; do "$GUARDIAN_NODES/node-exec.sh" $n mount -o remount,bind,{option} /var/lib || exit; done"#
+        r#"for n in 0 1 2; do "$GUARDIAN_NODES/node-exec.sh" $n mount -o remount,bind,{option} /var || exit; done"#
     ))
     .await?
     .ok()
