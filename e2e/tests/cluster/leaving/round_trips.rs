@@ -27,8 +27,8 @@ const MYSQL: Database = Database {
     image: "mysql:8.4",
     write: r#"mysql -h mysql -u root -e "create database if not exists shop; create table if not exists shop.numbers (n int);
         insert into shop.numbers values ($n)""#,
-    list: "MYSQL_PWD=change-me mysql -u root -Ne 'select n from shop.numbers'",
-    describe: "MYSQL_PWD=change-me mysql -u root -Ne 'show databases; select user, host from mysql.user order by 1, 2;
+    list: "MYSQL_PWD=change-me mysql -h 127.0.0.1 -u root -Ne 'select n from shop.numbers'",
+    describe: "MYSQL_PWD=change-me mysql -h 127.0.0.1 -u root -Ne 'show databases; select user, host from mysql.user order by 1, 2;
         select * from performance_schema.persisted_variables; select @@read_only'; find /var/lib/mysql -iname '*guardian*'",
 };
 
@@ -55,7 +55,7 @@ impl Database {
         let kinds = "services,poddisruptionbudgets,cronjobs,secrets,pods";
         let columns = "--output=custom-columns=NAME:metadata.name,SELECTOR:spec.selector";
         let objects = ns.kubectl.run(&["get", kinds, columns]).await?.ok()?.stdout;
-        let inside = ns.kubectl.exec(&format!("{}-0", self.set), &["sh", "-c", self.describe]).await?;
+        let inside = ns.kubectl.exec(&format!("{}-0", self.set), &["sh", "-ec", self.describe]).await?;
         Ok(json!([template(ns, self.set).await?, objects, inside]))
     }
 
