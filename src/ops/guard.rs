@@ -99,6 +99,9 @@ impl Plan {
 
         let advice_for_git = namespace::advice_for_git(&self.named.cluster, &self.named.namespace).await;
         checks::estimate_pauses(&mut self.members).await;
+        for member in &mut self.members {
+            member.lacks_quota_for_trial = trial::lacks_quota(&member.set).await;
+        }
         dialog.show_plan_with_restart(self, advice_for_git.as_deref());
         if options.is_dry_run {
             return Ok(Outcome::Planned);

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use guardian_core::names;
 use guardian_e2e::{
-    Done, Kubectl, Namespace, Outcome, application, guardian_started, installation, is_guarded, namespace, node, page, policy,
-    shell_within, uid,
+    Done, Kubectl, Namespace, Outcome, application, eventually, guardian_started, installation, is_guarded, namespace, node,
+    page, policy, shell_within, uid,
 };
 use serde_json::json;
 
@@ -15,6 +15,7 @@ use crate::{ALONE, every_webhook_writes, expect, guardian_pods, init_image, poli
 
 const WITHIN: Duration = Duration::from_mins(10);
 const REGISTRY: &str = "127.0.0.1:5000";
+const HOOKS: &str = "hooks: {preStop: {command: [sync]}}";
 
 async fn shell(line: &str) -> Outcome<Done> {
     shell_within(Path::new("."), line, WITHIN).await
@@ -39,12 +40,10 @@ async fn is_refused(ns: &Namespace, remedy: &str) -> Outcome {
 
 /// Mounts the folder with the emptyDirs of every node with this option.
 async fn remount(option: &str) -> Outcome {
-    shell(&format!(
-        r#"for n in 0 1 2; do "$GUARDIAN_NODES/node-exec.sh" $n mount -o remount,bind,{option} /var || exit; done"#
-    ))
-    .await?
-    .ok()
-    .map(drop)
+    shell(&format!(r#"for n in 0 1 2; do "$GUARDIAN_NODES/node-exec.sh" $n mount -o remount,bind,{option} /var || exit; done"#))
+        .await?
+        .ok()
+        .map(drop)
 }
 
 #[tokio::test]
@@ -53,7 +52,7 @@ async fn alone_guard_stops_no_pod_for_a_node_that_cannot_run_our_image_and_each_
     namespace::enabled_within("unfit-node", WITHIN, async |ns| {
         ns.kubectl.apply_objects(&[application("app", 1)]).await?;
         ns.ready("app-0").await?;
-        ns.kubectl.apply_objects(&[policy("app", &policy_text(""), &[])]).await?;
+        ns.kubectl.apply_objects(&[policy("app", &policy_text(HOOKS), &[])]).await?;
         let usual = init_image(ns).await?;
         let tried = obstacles_and_remedies(ns).await;
         remount("exec").await?;
@@ -75,7 +74,13 @@ async fn obstacles_and_remedies(ns: &Namespace) -> Outcome {
     use_image(ns, &format!("{REGISTRY}/guardian:native")).await?;
     remount("noexec").await?;
     is_refused(ns, "inMemory").await?;
-    ns.kubectl.apply_objects(&[policy("app", &policy_text("inject: {inMemory: true}"), &[])]).await?;
+    // Without room for the trial, only the restarted pod shows the obstacle.
+    ns.kubectl.run(&["create", "quota", "one-pod", "--hard=pods=1"]).await?.ok()?;
+    ns.kubectl.run(&["wait", "--for=jsonpath={.status.used.pods}=1", "quota/one-pod"]).await?.ok()?;
+    let said = guard(ns).await?.stderr;
+    expect(said.contains("inMemory") && said.contains("The change is taken back"), &said)?;
+    ns.kubectl.run(&["delete", "quota", "one-pod"]).await?.ok()?;
+    ns.kubectl.apply_objects(&[policy("app", &policy_text(&format!("{HOOKS}\ninject: {{inMemory: true}}")), &[])]).await?;
     guard(ns).await?.ok()?;
     let pod = ns.ready("app-0").await?;
     expect(is_guarded(&ns.kubectl.get("statefulset", "app").await?), &format!("app is not guarded on {}", node(&pod)))
@@ -86,15 +91,15 @@ async fn alone_unguard_moves_a_service_back_without_a_controller_and_after_an_in
     let _alone = ALONE.lock().await;
     namespace::enabled_within("no-controller", WITHIN, async |ns| {
         let manifests = page::root().join("engines/redis-failover/tests/charts/pinned.yaml");
+        let in_namespace = format!("-n {}", ns.name);
+        let new_policy = format!("guardian new -f {} --for redis-failover", manifests.display());
+        shell(&format!("{new_policy} | kubectl {in_namespace} apply -f -")).await?.ok()?;
         ns.kubectl.apply(&manifests).await?;
         ns.settled("cache").await?;
-        let selector = async || ns.kubectl.get("service", "cache-write").await.map(|service| service["spec"]["selector"].clone());
-        let own_selector = selector().await?;
-        let in_namespace = format!("-n {}", ns.name);
-        let new_policy =
-            format!("guardian new -f {} --for redis-failover | kubectl {in_namespace} apply -f -", manifests.display());
-        shell(&format!("{new_policy} && guardian guard {in_namespace} cache --yes")).await?.ok()?;
-        shell(&format!("guardian run {in_namespace} cache switchover")).await?.ok()?;
+        eventually("another pod is the primary", async || {
+            shell(&format!("guardian run {in_namespace} cache switchover")).await?.ok()
+        })
+        .await?;
         let on_first = "redis-cli -a only-for-tests --no-auth-warning -h cache-write";
         ns.kubectl.exec("cache-0", &["sh", "-c", &format!("until {on_first} -e set order paid; do sleep 1; done")]).await?;
 
@@ -106,7 +111,8 @@ async fn alone_unguard_moves_a_service_back_without_a_controller_and_after_an_in
         guardian_pods(ns, "controller").await?;
         unguarded?;
 
-        assert_eq!(selector().await?, own_selector);
+        let service = ns.kubectl.get("service", "cache-write").await?;
+        assert_eq!(service["spec"]["selector"], json!({"app": "cache", names::POD_NAME: "cache-0"}));
         assert_eq!(ns.kubectl.exec("cache-1", &["sh", "-c", &format!("{on_first} get order")]).await?.trim(), "paid");
         Ok(())
     })

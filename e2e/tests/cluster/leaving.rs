@@ -213,6 +213,7 @@ async fn an_image_that_cannot_be_pulled_leaves_no_pod_down() -> Outcome {
 
         ns.kubectl.run(&["create", "quota", "one-pod", "--hard=pods=1"]).await?.ok()?;
         ns.kubectl.run(&["wait", "--for=jsonpath={.status.used.pods}=1", "quota/one-pod"]).await?.ok()?;
+        assert!(run(ns, "guard db --dry-run").await?.ok()?.stdout.contains("a quota leaves no room"));
         let said = run(ns, "guard db --yes").await?.stderr;
         assert!(said.contains("it is not checked") && said.contains("The change is taken back"), "{said}");
         assert_eq!(template(ns, "db").await?, before);

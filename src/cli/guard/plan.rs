@@ -40,9 +40,14 @@ fn show_new_policy(policy: &Policy) {
 fn show_restart(member: &Member) {
     let waits_for = if member.policy.has_hook_for_first_start() { "has caught up" } else { "is ready" };
     let name = member.set.name();
-    anstream::println!(
-        "  - Try the guardian's image on the nodes of {name}, with a small pod, if the quotas and the nodes have room for it."
-    );
+    if member.lacks_quota_for_trial {
+        anstream::println!(
+            "  - It is not checked whether the nodes of {name} can run the guardian's image: a quota leaves no room for a pod."
+        );
+        anstream::println!("    If a restarted pod cannot run it, the change is taken back.");
+    } else {
+        anstream::println!("  - Try the guardian's image on the nodes of {name}, with a small pod.");
+    }
     match member.left.as_slice() {
         [] => anstream::println!("  - Finish the restart of {name}, which has no pod left to restart."),
         [pod] => anstream::println!("  - Restart the pod {pod}."),

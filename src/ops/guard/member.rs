@@ -29,6 +29,8 @@ pub(crate) struct Member {
     roles: Vec<ReportedRole>,
     /// How long each primary that has to restart took for its last start, as far as that is known.
     pub(crate) last_starts: BTreeMap<String, SignedDuration>,
+    /// Whether a quota leaves no room for the pod that tries the guardian's image.
+    pub(crate) lacks_quota_for_trial: bool,
 }
 
 impl Member {
@@ -43,6 +45,7 @@ impl Member {
             explained: Vec::new(),
             roles: Vec::new(),
             last_starts: BTreeMap::new(),
+            lacks_quota_for_trial: false,
         }
     }
 

@@ -1,5 +1,6 @@
 //! Carries out the first restart of one StatefulSet, as `guardian_core::request::first_restart` decides it.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use guardian_cluster::revision::REVISION;
@@ -100,7 +101,8 @@ async fn pods(member: &Member, report: &mut impl FnMut(&str)) -> Result<Option<S
         return Ok(None);
     }
     until_webhook_writes(&member.set).await?;
-    wait::follow(report, async || step(member).await).await
+    let mut tried = BTreeSet::new();
+    wait::follow(report, async || step(member, &mut tried).await).await
 }
 
 /// Returns the StatefulSet with the guardian's part.
@@ -126,10 +128,17 @@ async fn begin(set: &Set) -> Result<Found<StatefulSet>, Failure> {
     Ok(changed.map_or(Found::Pending(String::new()), Found::Done))
 }
 
-async fn step(member: &Member) -> Result<Found<Option<String>>, Failure> {
+/// `tried` has the UIDs of the new pods in which the runner was executed.
+async fn step(member: &Member, tried: &mut BTreeSet<String>) -> Result<Found<Option<String>>, Failure> {
     let view = member.set.view().await?;
-    if let Some(obstacle) = view.pods.values().filter(|pod| is_updated(&view, pod)).find_map(trial_pod::obstacle) {
-        return Ok(Found::Done(Some(obstacle)));
+    for pod in view.pods.values().filter(|pod| is_updated(&view, pod)) {
+        let mut obstacle = trial_pod::obstacle(pod);
+        if obstacle.is_none() && pod.phase() == "Running" && tried.insert(pod.uid().to_owned()) {
+            obstacle = trial::in_running_pod(&member.set, pod).await;
+        }
+        if obstacle.is_some() {
+            return Ok(Found::Done(obstacle));
+        }
     }
     let pods = view.pods.iter().map(|(ordinal, pod)| (*ordinal, facts(member, &view, *ordinal, pod))).collect();
     Ok(match take(first_restart::next(&view.set, &pods), &member.set, &view).await? {

@@ -1,17 +1,42 @@
 //! Runs the [trial pod](guardian_core::request::trial_pod) on the nodes of a database.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use guardian_core::names;
+use guardian_core::policy::Program;
 use guardian_core::request::trial_pod::{self, Outcome};
-use guardian_objects::{Pod, StatefulSet};
+use guardian_objects::{Container, Object, Pod, StatefulSet};
+use kube::api::PostParams;
 
+use crate::plumbing::exec::Direct;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::printable;
 use crate::plumbing::set::Set;
 use crate::plumbing::wait::{Found, Wait};
 
+/// How long the runner may take to print its version.
+const EXECUTED: Duration = Duration::from_secs(15);
 const ENDED: Wait = Wait::within(Duration::from_secs(trial_pod::DEADLINE_SECONDS)).every(Duration::from_millis(500));
+
+/// Whether a quota leaves no room for the pod.
+pub(super) async fn lacks_quota(set: &Set) -> bool {
+    let Some(pod) = trial_pod::stand_in(&set.object).and_then(Object::into_kind::<Pod>) else { return false };
+    let Ok(pod) = serde_json::from_value(pod.as_json().clone()) else { return false };
+    let dry_run = PostParams { dry_run: true, ..PostParams::default() };
+    let created = set.cluster.api_for::<Pod>(&set.namespace).create(&dry_run, &pod).await;
+    matches!(created, Err(kube::Error::Api(status)) if status.message.contains("exceeded quota"))
+}
+
+/// Why a running pod cannot execute the runner. Without a hook among its init containers, its status does not show that.
+pub(super) async fn in_running_pod(set: &Set, pod: &Pod) -> Option<String> {
+    let has_runner = |container: &&Container| container.mounts().iter().any(|mount| mount.path() == names::MOUNT_PATH);
+    let container = pod.spec().containers().iter().filter(has_runner).find(|container| pod.runs(container.name()))?.name();
+    let program = &Program::Command(trial_pod::EXECUTION.map(str::to_owned).to_vec());
+    let command = Direct { name: "version", program, container, env: &BTreeMap::new(), timeout: EXECUTED };
+    let error = command.run(set, pod.name(), None).await.err()?;
+    trial_pod::denied(pod.node()?, &error.to_string())
+}
 
 /// Returns why a guarded pod would not work on one of the nodes. `guarded` is the StatefulSet as the webhook would store it.
 pub(super) async fn on_each_node(

@@ -58,9 +58,11 @@ pub fn dependences(set: &StatefulSet, policy: Option<&Policy>, services: &[Servi
     };
     let mut all: Vec<Dependence> = services_of_roles(set, services).map(of_service).chain(misdirected).collect();
     let own = guard_status::ejected(set).unwrap_or_else(|_| set.clone());
-    let words: Vec<&str> = own.pod_spec().containers().iter().flat_map(Container::command_and_args).collect();
+    let words: Vec<&str> = own.pod_spec().all_containers().flat_map(Container::command_and_args).collect();
     let line = words.join(" ");
-    let is_connected_by_us = FULL_REDIS.contains(&engine(policy)) || waits_for_replica(&line);
+    // A chart names the primary in a script or a configuration file.
+    let has_files = own.pod_spec().volumes().iter().any(|volume| volume.config_map().is_some());
+    let is_connected_by_us = (FULL_REDIS.contains(&engine(policy)) && !has_files) || waits_for_replica(&line);
     if set.replicas() > 1 && is_connected_by_us && !names_redis_primary(&line) {
         all.push(Dependence {
             harm: format!("only the guardian connects the replicas of StatefulSet {name} to their primary"),

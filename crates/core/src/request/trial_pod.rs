@@ -11,6 +11,9 @@ pub const LABEL: &str = "stateful-guardian.io/trial-of";
 /// Kubernetes ends the pod after this time, even if the command is gone.
 pub const DEADLINE_SECONDS: u64 = 180;
 
+/// The command which shows that the runner can be executed.
+pub const EXECUTION: [&str; 2] = [names::RUNNER, "version"];
+
 /// The container that executes the runner from the emptyDir.
 const RUNNER: &str = "guardian-runner";
 /// The fields that decide whether an image can be pulled and run on a node.
@@ -25,32 +28,48 @@ const NOT_PULLED: [&str; 3] = ["ImagePullBackOff", "ErrImageNeverPull", "Invalid
 #[must_use]
 pub fn manifest(guarded: &StatefulSet, node: &str, is_small: bool) -> Option<Object> {
     let template = guarded.pod_spec();
-    let sized = |container: &Container| {
-        let mut sized = container.clone();
-        if is_small {
-            let little = json!({"cpu": "100m", "memory": "32Mi"});
-            sized.resources_mut().set(json!({"requests": {"cpu": "1m", "memory": "16Mi"}, "limits": little}));
-        }
+    let adapted = |container: &Container| {
+        let mut adapted = if is_small { small(container) } else { container.clone() };
         // The runtime reports a program for another architecture only in the log.
-        sized.merge(&json!({"terminationMessagePolicy": "FallbackToLogsOnError"}));
-        sized
+        adapted.merge(&json!({"terminationMessagePolicy": "FallbackToLogsOnError"}));
+        // The runner installs itself only in a pod that has an ordinal.
+        for variable in adapted.env_mut().items().filter(|variable| variable.field_path() == "metadata.name") {
+            variable.merge(&json!({"value": names::pod(guarded.name(), 0), "valueFrom": null}));
+        }
+        adapted
     };
     let copying = template.init_containers().iter().filter(|init| [names::INIT_SHELL, names::INIT].contains(&init.name()));
-    let init_containers: Vec<Container> = copying.map(sized).collect();
+    let init_containers: Vec<Container> = copying.map(adapted).collect();
     let mut runner = init_containers.iter().find(|init| init.name() == names::INIT)?.clone();
-    runner.merge(&json!({"name": RUNNER, "command": [names::RUNNER, "version"], "env": null}));
-    let mut spec: PodSpec = with_only(template, &KEPT);
+    runner.merge(&json!({"name": RUNNER, "command": EXECUTION, "env": null}));
+    let volumes = [template.volume(names::VOLUME)?];
+    Some(pod(guarded, &json!({"nodeName": node, "initContainers": init_containers, "containers": [runner], "volumes": volumes})))
+}
+
+/// A pod that takes as much of a quota as the small [`manifest`], for a dry run before the StatefulSet has a policy.
+#[must_use]
+pub fn stand_in(set: &StatefulSet) -> Option<Object> {
+    let container: Container = with_only(set.pod_spec().containers().first()?, &["name", "image", "securityContext"]);
+    Some(pod(set, &json!({"containers": [small(&container)]})))
+}
+
+fn small(container: &Container) -> Container {
+    let mut small = container.clone();
+    small.resources_mut().set(json!({"requests": {"cpu": "1m", "memory": "16Mi"}, "limits": {"cpu": "100m", "memory": "32Mi"}}));
+    small
+}
+
+/// A pod with the credentials of a database, and with these further fields.
+fn pod(set: &StatefulSet, fields: &Value) -> Object {
+    let mut spec: PodSpec = with_only(set.pod_spec(), &KEPT);
     spec.merge(&json!({
-        "nodeName": node,
         "restartPolicy": "Never",
         "activeDeadlineSeconds": DEADLINE_SECONDS,
         "terminationGracePeriodSeconds": 1,
         "automountServiceAccountToken": false,
-        "initContainers": init_containers,
-        "containers": [runner],
-        "volumes": [template.volume(names::VOLUME)?],
     }));
-    Some(Object::from_json(json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata(guarded), "spec": spec})))
+    spec.merge(fields);
+    Object::from_json(json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata(set), "spec": spec}))
 }
 
 /// The name of the pod. It has no ordinal, so the StatefulSet takes it for none of its own.
@@ -85,7 +104,10 @@ pub fn outcome(pod: &Pod) -> Option<Outcome> {
     if pod.status_of(RUNNER).and_then(ContainerStatus::exit_code) == Some(0) {
         return Some(Outcome::Works);
     }
-    let ended = || Outcome::Unknown(pod.status_message().unwrap_or("the pod has ended without a result").to_owned());
+    let endings = pod.init_statuses().iter().chain(pod.statuses()).filter_map(ContainerStatus::termination);
+    let last_words = endings.map(|ended| ended.message().trim()).find(|message| !message.is_empty());
+    let ended =
+        || Outcome::Unknown(pod.status_message().or(last_words).unwrap_or("the pod has ended without a result").to_owned());
     obstacle(pod).map(Outcome::Fails).or_else(|| pod.has_ended().then(ended))
 }
 
@@ -114,10 +136,18 @@ pub fn obstacle(pod: &Pod) -> Option<String> {
                  for all architectures of the cluster, or keep the database on other nodes with `nodeSelector`"
             ));
         }
-        let is_denied = message.contains(names::RUNNER) && message.to_lowercase().contains("permission denied");
-        is_denied.then(|| {
-            format!("node {node} executes no program from an emptyDir, as with `noexec`. Add `inject: {{inMemory: true}}` to the policy")
-        })
+        denied(node, message)
+    })
+}
+
+/// The obstacle, if this error of a runtime or a shell says that the runner may not be executed.
+#[must_use]
+pub fn denied(node: &str, error: &str) -> Option<String> {
+    let is_denied = error.contains(names::RUNNER) && error.to_lowercase().contains("permission denied");
+    is_denied.then(|| {
+        format!(
+            "node {node} executes no program from an emptyDir, as with `noexec`. Add `inject: {{inMemory: true}}` to the policy"
+        )
     })
 }
 

@@ -28,7 +28,8 @@ const MYSQL: Database = Database {
     write: r#"mysql -h mysql -u root -e "create database if not exists shop; create table if not exists shop.numbers (n int);
         insert into shop.numbers values ($n)""#,
     list: "MYSQL_PWD=change-me mysql -h 127.0.0.1 -u root -Ne 'select n from shop.numbers'",
-    describe: "MYSQL_PWD=change-me mysql -h 127.0.0.1 -u root -Ne 'show databases; select user, host from mysql.user order by 1, 2;
+    describe:
+        "MYSQL_PWD=change-me mysql -h 127.0.0.1 -u root -Ne 'show databases; select user, host from mysql.user order by 1, 2;
         select * from performance_schema.persisted_variables; select @@read_only'; find /var/lib/mysql -iname '*guardian*'",
 };
 
@@ -65,7 +66,8 @@ impl Database {
             ns.settled(self.set).await?;
             writer::start_with(ns, self.image, &PASSWORDS, self.write).await?;
             let before = self.state(ns).await?;
-            run(ns, &format!("guard {} --yes", self.set)).await?.ok()?;
+            let warned = run(ns, &format!("guard {} --yes", self.set)).await?.ok()?.stderr;
+            assert!(!warned.contains("it is not checked"), "{warned}");
             let said = run(ns, &format!("unguard {} --yes", self.set)).await?.ok()?.stdout;
             assert!(said.contains("accepts writes"), "{said}");
             assert_eq!(self.state(ns).await?, before);
