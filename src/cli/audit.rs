@@ -12,6 +12,7 @@ use super::flags::set_name;
 use super::output::Output;
 use crate::known;
 use crate::ops::audit::{self, Entry, Filter, Source};
+use crate::plumbing::approve;
 use crate::plumbing::connection::{Connection, runtime};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::now;
@@ -181,9 +182,12 @@ fn row(entry: &Entry) -> String {
     let f = &entry.fields;
     let kind = f.kind.rsplit('/').next().unwrap_or_default();
     let subresource = f.subresource.as_ref().map(|s| format!("/{s}")).unwrap_or_default();
-    let namespace = if f.namespace.is_empty() { String::new() } else { format!("{}/", f.namespace) };
+    let namespace = if f.namespace.is_empty() || kind == "Namespace" { String::new() } else { format!("{}/", f.namespace) };
     let object = format!("{kind}{subresource} {namespace}{}", f.name);
     let mut said: Vec<String> = f.message.iter().chain(&f.warnings).cloned().collect();
+    if f.dry_run && f.name.starts_with(approve::PROBE_PREFIX) {
+        said = vec!["a command of the guardian has tested whether the webhook is called".to_owned()];
+    }
     if f.late {
         said.insert(0, "TOO LATE: the API server has gone on without this answer".to_owned());
     }

@@ -106,7 +106,7 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
     })
 }
 
-async fn print_files(Plan { named: set, members, backups }: &Plan, without_namespace: bool) -> Result<(), Failure> {
+async fn print_files(Plan { named: set, members, backups, .. }: &Plan, without_namespace: bool) -> Result<(), Failure> {
     let name = &set.namespace;
     let label = names::ENABLED;
     if without_namespace {

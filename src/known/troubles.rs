@@ -115,6 +115,10 @@ impl SetSummary {
             )
         };
         let mut all: Vec<String> = leaving::services_of_roles(set, services).map(of_service).collect();
+        // Its partition keeps updates from the pods, and no policy makes that a problem.
+        all.extend(
+            self.first_restart().filter(|_| self.is_unguarded).map(|text| format!("StatefulSet {name} in {namespace}: {text}")),
+        );
         for pod in self.pods.iter().filter(|pod| pod.waits.is_some()) {
             all.push(format!(
                 "{} in {namespace} waits in its init container for the guardian, which does not act on it. {remedy}",
@@ -158,10 +162,12 @@ impl SetSummary {
         let command = if self.is_unguarded { "unguard" } else { "guard" };
         let which = if self.is_unguarded { "restart without the guardian" } else { "first restart" };
         self.is_in_first_restart.then(|| {
-            let left = guardian_core::quantity::counted(set.replicas().saturating_sub(set.updated_replicas()), "pod");
+            let left = match set.replicas().saturating_sub(set.updated_replicas()) {
+                0 => String::new(),
+                count => format!(", with {} left, and updates stop there", guardian_core::quantity::counted(count, "pod")),
+            };
             format!(
-                "the {which} has not ended, with {left} left, and updates stop there. Unless it is running, continue it with \
-                 `guardian {command} -n {namespace} {}`",
+                "the {which} has not ended{left}. Unless it is running, continue it with `guardian {command} -n {namespace} {}`",
                 set.name()
             )
         })

@@ -29,6 +29,8 @@ pub(crate) struct Plan {
     pub(crate) named: Set,
     pub(crate) members: Vec<Member>,
     pub(crate) backups: Option<Backups>,
+    /// Whether the namespace is enabled already.
+    pub(crate) is_enabled: bool,
 }
 
 #[derive(Clone, Copy)]
@@ -63,7 +65,8 @@ impl Plan {
     pub(crate) async fn new(named: Set, grow_to: Option<u64>, shell: &str) -> Result<Self, Failure> {
         namespace::require_allowed(&named.namespace, &named.cluster.installation)?;
         let members = policies::members(&named, grow_to, shell).await?;
-        Ok(Self { named, members, backups: None })
+        let is_enabled = namespace::is_enabled(&named.cluster, &named.namespace).await.unwrap_or_default();
+        Ok(Self { named, members, backups: None, is_enabled })
     }
 
     /// Also plans backups. `schedule_for` gets the StatefulSet of which they are made.

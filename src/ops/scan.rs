@@ -42,6 +42,9 @@ pub(crate) async fn of_cluster(cluster: &Cluster, namespace: Option<&str>, asks_
         }
         deployments => deployments?,
     };
+    if let Some(name) = namespace.filter(|_| sets.is_empty() && deployments.is_empty()) {
+        cluster.refuse_unknown_namespace(name).await?;
+    }
     let databases = sets.iter().chain(deployments.iter().filter(|deployment| scan::may_run_database(deployment)));
     let namespaces: BTreeSet<String> = databases.map(|set| set.namespace().to_owned()).collect();
     deployments.retain(|deployment| namespaces.contains(deployment.namespace()));

@@ -173,6 +173,12 @@ impl Cluster {
         Err(format!("there is no namespace {name}{}", suggestion(name, all.iter().map(String::as_str))).into())
     }
 
+    /// Fails if a namespace is known not to exist. A caller who may not read it learns nothing.
+    pub(crate) async fn refuse_unknown_namespace(&self, name: &str) -> Result<(), Failure> {
+        let api: Api<core::Namespace> = Api::all(self.client.clone());
+        if matches!(api.get_metadata_opt(name).await, Ok(None)) { self.namespace(name).await.map(drop) } else { Ok(()) }
+    }
+
     /// All enabled namespaces, sorted by name, except for those that are being deleted: nothing can be created in them any more.
     pub(crate) async fn enabled(&self) -> Result<Vec<Namespace>, Failure> {
         let api: Api<core::Namespace> = Api::all(self.client.clone());

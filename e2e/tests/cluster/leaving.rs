@@ -41,6 +41,23 @@ async fn pin(ns: &Namespace, service: &str, pod: &str) -> Outcome {
     ns.kubectl.run(&["patch", "service", service, "--type=merge", "--patch", &change]).await?.ok().map(drop)
 }
 
+/// Only a volume of its own gets a reserve.
+fn postgres_on_own_volume() -> Outcome<String> {
+    let on_own_volume = "accessModes: [ReadWriteOnce]\n      storageClassName: csi-expandable";
+    let manifests =
+        page::read("examples/postgres-basic/statefulset.yaml")?.replace("accessModes: [ReadWriteOnce]", on_own_volume);
+    // That class is a tmpfs, whose files count as memory.
+    Ok(manifests.replace("192Mi", "512Mi"))
+}
+
+async fn until_reserved(ns: &Namespace) -> Outcome {
+    eventually("the pod has a reserve", async || {
+        let status = run(ns, "status postgres").await?.ok()?.stdout;
+        if status.contains("holds a reserve") { Ok(()) } else { Err(Failure::Unexpected(status)) }
+    })
+    .await
+}
+
 /// Disables the namespace, so that no part of the guardian helps, and restarts all pods at once.
 async fn restart_without_guardian(ns: &Namespace, set: &str, app: &str) -> Outcome {
     run(ns, "disable --eject").await?.ok()?;
@@ -54,11 +71,7 @@ async fn restart_without_guardian(ns: &Namespace, set: &str, app: &str) -> Outco
 #[tokio::test]
 async fn a_tenant_guards_and_unguards_postgres_under_writes_and_gets_it_back_as_it_was() -> Outcome {
     namespace::enabled_within("leave-basic", WITHIN, async |ns| {
-        let on_own_volume = "accessModes: [ReadWriteOnce]\n      storageClassName: csi-expandable";
-        let manifests = page::read("examples/postgres-basic/statefulset.yaml")?.replace("accessModes: [ReadWriteOnce]", on_own_volume);
-        // That class is a tmpfs, whose files count as memory.
-        let manifests = manifests.replace("192Mi", "512Mi");
-        ns.kubectl.with_input(&["apply", "-f", "-"], &manifests).await?.ok()?;
+        ns.kubectl.with_input(&["apply", "-f", "-"], &postgres_on_own_volume()?).await?.ok()?;
         ns.kubectl.run(&["create", "rolebinding", "tenant", "--clusterrole=admin", "--user=tenant"]).await?.ok()?;
         ns.ready("postgres-0").await?;
         writer::start(ns, "postgres", "shop").await?;
@@ -68,11 +81,8 @@ async fn a_tenant_guards_and_unguards_postgres_under_writes_and_gets_it_back_as_
 
         for is_policy_deleted in [false, true] {
             run(ns, "--as tenant guard postgres --yes").await?.ok()?;
-            eventually("the pod has a reserve", async || {
-                let status = run(ns, "--as tenant status postgres").await?.ok()?.stdout;
-                if status.contains("holds a reserve") { Ok(()) } else { Err(Failure::Unexpected(status)) }
-            })
-            .await?;
+            until_reserved(ns).await?;
+            run(ns, "--as tenant status postgres").await?.ok()?;
             run(ns, "--as tenant check postgres").await?.ok()?;
             assert!(run(ns, "--as tenant run postgres dump").await?.ok()?.stdout.contains("numbers"));
             if is_policy_deleted {
@@ -86,6 +96,25 @@ async fn a_tenant_guards_and_unguards_postgres_under_writes_and_gets_it_back_as_
         let pod = ns.ready("postgres-0").await?;
         run(ns, "--as tenant unguard postgres").await?.ok()?;
         assert_eq!(uid(&ns.ready("postgres-0").await?), uid(&pod));
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
+async fn what_stays_on_the_volume_of_a_stopped_database_is_named_and_removed_by_a_second_run() -> Outcome {
+    namespace::enabled_within("leave-stopped", WITHIN, async |ns| {
+        ns.kubectl.with_input(&["apply", "-f", "-"], &postgres_on_own_volume()?).await?.ok()?;
+        ns.ready("postgres-0").await?;
+        run(ns, "guard postgres --yes").await?.ok()?;
+        until_reserved(ns).await?;
+        for (replicas, stays) in [("--replicas=0", true), ("--replicas=1", false)] {
+            ns.kubectl.run(&["scale", "statefulset", "postgres", replicas]).await?.ok()?;
+            ns.settled("postgres").await?;
+            let said = run(ns, "unguard postgres --yes").await?.ok()?.stdout;
+            assert_eq!(said.contains("A reserve of disk space"), stays, "{said}");
+        }
+        assert_eq!(ns.kubectl.exec("postgres-0", &["sh", "-c", r#"find "$PGDATA" -name '*reserve*'"#]).await?, "");
         Ok(())
     })
     .await

@@ -6,8 +6,11 @@ use guardian_core::policy::Policy;
 use super::protection;
 use crate::ops::guard::{self, Backups, Member, Plan};
 
-pub(super) fn show_with_restart(Plan { named, members, backups }: &Plan, advice_for_git: Option<&str>) {
-    anstream::println!("\nThe plan:\n  - Enable the namespace {}.", named.namespace);
+pub(super) fn show_with_restart(Plan { named, members, backups, is_enabled }: &Plan, advice_for_git: Option<&str>) {
+    anstream::println!("\nThe plan:");
+    if !is_enabled {
+        anstream::println!("  - Enable the namespace {}.", named.namespace);
+    }
     if let Some(advice) = advice_for_git {
         anstream::println!("    {advice}.");
     }

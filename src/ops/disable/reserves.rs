@@ -82,6 +82,10 @@ impl Reserve {
 
     /// Removes the reserve of each pod, and returns whether all are gone. The controller must have stopped, or it would create them again.
     pub(crate) async fn remove(&self) -> bool {
+        if self.set.object.replicas() == 0 {
+            warn(self.set.name(), &"it has no pod".into());
+            return false;
+        }
         let mut are_all_gone = true;
         for pod in self.set.pod_names() {
             match self.run(&self.removal, &pod).await {

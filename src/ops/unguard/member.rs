@@ -64,7 +64,7 @@ impl Member {
         let cron_jobs = schedule::cron_jobs(&set.cluster, &set.namespace, set.name()).await.unwrap_or_default();
         let announcements = schedule::announcements(&set).await.unwrap_or_default();
         let obstacle = held.or_else(|| first_restart::obstacle(&set.object).filter(|_| !pods.is_empty()));
-        let left = pods.values().map(|pod| pod.name().to_owned()).collect();
+        let left = pods.values().rev().map(|pod| pod.name().to_owned()).collect();
         Ok(Self { set, policy, left, primaries, outlook, cron_jobs, announcements, obstacle })
     }
 

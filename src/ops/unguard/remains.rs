@@ -41,7 +41,8 @@ pub(super) async fn after_ending_backups(member: &Member) -> Vec<String> {
     }
     if let Err(error) = forget_schedule(member).await {
         remains.push(format!(
-            "The `wal_keep_size` of point-in-time recovery ({error}). Run `alter system reset wal_keep_size` in each pod."
+            "The `wal_keep_size` of point-in-time recovery ({error}). Repeat this command when the pods run, or run \
+             `alter system reset wal_keep_size` in each of them."
         ));
     }
     remains
@@ -51,6 +52,9 @@ async fn forget_schedule(Member { set, policy, .. }: &Member) -> Result<(), Fail
     let Ok(stored) = set.ledger().await else { return Ok(()) };
     let state = &stored.state;
     if state.restorable.is_some() || state.backups.contains_key(LOG) {
+        if set.object.replicas() == 0 {
+            return Err("it has no pod".into());
+        }
         let policy = policy.clone().ok_or("its policy is unknown")?;
         postgres::server::release_log(&Runner::with(set.clone(), Arc::new(policy)).await).await?;
     }
@@ -73,8 +77,15 @@ pub(super) async fn objects(Member { set, policy, .. }: &Member) -> Vec<String> 
     let name = set.name();
     let in_git = set.object.gitops().map(|tool| format!(" Commit it to Git, so that {tool} keeps it.")).unwrap_or_default();
     let mut all = vec![format!("The annotation `{}: \"false\"` of StatefulSet {name}.{in_git}", names::INJECT)];
-    if set.reread().await.is_ok_and(|set| set.object.annotation(names::UNGUARDED).is_some()) {
+    let stored = set.reread().await.map_or_else(|_| set.object.clone(), |set| set.object);
+    if stored.annotation(names::UNGUARDED).is_some() {
         all.push(format!("Its annotation {}, which allows `guardian guard` to remove both.", names::UNGUARDED));
+    }
+    if stored.annotation(names::HOLD).is_some() {
+        all.push(format!("Its annotation {}, which puts it on hold if it is guarded again.", names::HOLD));
+    }
+    if stored.template().annotation(names::RESTARTED_AT).is_some() {
+        all.push(format!("The annotation {} of its pod template, as after `kubectl rollout restart`.", names::RESTARTED_AT));
     }
     all.extend(leaving::traces(policy.as_ref()).map(str::to_owned));
     if let Some(policy) = policy.as_ref().map(|policy| policy.name.as_str())

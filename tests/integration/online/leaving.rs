@@ -40,11 +40,23 @@ fn status_reports_a_role_that_nobody_sets() {
 }
 
 #[test]
+fn status_reports_an_interrupted_unguard_as_a_problem() {
+    let world = World::new();
+    let mut set = super::set("db");
+    set["metadata"]["annotations"] = json!({names::INJECT: "false", names::UNGUARDED: "true", names::FIRST_RESTART: "0"});
+    world.put("apps/v1", "statefulsets", "shop", "db", set);
+    let done = world.guardian(&["status", "db", "--fail-on", "problems"]);
+    assert!(done.code == Some(3) && done.stderr.contains("guardian unguard -n shop db"), "{}", done.stderr);
+    assert!(done.stdout.contains("excludes it from all policies"), "{}", done.stdout);
+}
+
+#[test]
 fn a_slip_gets_a_suggestion_and_never_its_opposite() {
     let world = with_service_of_role();
     for (line, said) in [
         ("status dv", "Did you mean db?"),
         ("status -n shpo", "Did you mean shop?"),
+        ("scan -n shpo", "Did you mean shop?"),
         ("uninstall -n shop", "guardian unguard"),
         ("eject db", "guardian unguard"),
     ] {

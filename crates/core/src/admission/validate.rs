@@ -61,11 +61,14 @@ fn warnings_of_deletion(policy: &Policy, namespace: &str) -> Vec<String> {
     } else if policy.prepares_data() && policy.engine().is_some() {
         format!("without policy {name}, nothing starts or joins the members of its cluster after a restart")
     } else if policy.role.is_some() {
-        format!("without policy {name}, new pods get no label {}, and a Service that selects it loses them", names::ROLE)
+        format!("without policy {name}, nothing sets the label {} any more, which matters if a Service selects it", names::ROLE)
     } else {
         return Vec::new();
     };
-    vec![consequence, format!("if the database stays, apply the policy again, or run `guardian unguard -n {namespace} SET`")]
+    vec![
+        consequence,
+        format!("if the database stays, apply the policy again, or run `guardian unguard -n {namespace}` with its name"),
+    ]
 }
 
 /// Warns of another policy with the same selector, as kustomize leaves one behind with each edit. The first one by name applies.

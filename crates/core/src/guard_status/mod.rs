@@ -37,6 +37,8 @@ pub struct GuardStatus {
     pub record: Option<InjectionRecord<'static>>,
     /// Why the StatefulSet is on hold, if it is.
     pub hold: Option<String>,
+    /// Whether an annotation excludes the StatefulSet from all policies.
+    pub is_excluded: bool,
     /// What its next template change writes, field by field. If it awaits an approval: the first change after that.
     pub next: Vec<Change>,
     /// Which hooks run, if `from` names another version than that of the hooks in its template.
@@ -223,6 +225,7 @@ fn guard(
         next,
         after: if is_same { object.clone() } else { patched(object, &verdict)? },
         hold: set.annotation(names::HOLD).map(str::to_owned),
+        is_excluded: crate::policy::opt_out::is_out(&set.annotations()),
         policy,
         awaits: None,
         mixed_versions: in_force.and_then(|policy| version::mixed(set, policy)),
@@ -273,6 +276,7 @@ impl GuardStatus {
             State::Leaving => {
                 format!("no policy guards it any more: the guardian's part is removed {next}, or by `guardian unguard`")
             }
+            State::NoPolicy if self.is_excluded => format!("the annotation {} excludes it from all policies", names::INJECT),
             State::NoPolicy => "no policy selects it".to_owned(),
         }
     }
