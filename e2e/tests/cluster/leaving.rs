@@ -178,7 +178,7 @@ async fn redis_with_a_failover_serves_alone_after_the_changes_in_the_manual() ->
 #[tokio::test]
 async fn no_running_pod_stops_until_one_that_is_stuck_in_a_hook_is_back() -> Outcome {
     namespace::enabled_within("leave-stuck", WITHIN, async |ns| {
-        let hooks = "hooks: {init: {command: [test, '!', -e, /data/stuck]}}";
+        let hooks = "hooks: {init: {command: [sh, -c, 'while [ -e /data/stuck ]; do sleep 1; done'], timeout: 10m}}";
         ns.kubectl.apply_objects(&[policy("db", &policy_text("db", hooks), &[]), application("db", 3)]).await?;
         let strategy = ns.settled("db").await?.spec.and_then(|spec| spec.update_strategy);
         ns.kubectl.exec("db-0", &["touch", "/data/stuck"]).await?;
