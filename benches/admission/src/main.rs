@@ -16,11 +16,12 @@ mod report;
 mod server;
 mod stop;
 mod verify;
+mod versions;
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::io::Write as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{ExitCode, ExitStatus};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -63,6 +64,7 @@ enum Command {
     Admission(Args),
     Create(create::Args),
     Stop(stop::Args),
+    Versions(versions::Args),
     #[command(hide = true)]
     Echo(echo::Args),
     #[command(hide = true)]
@@ -102,6 +104,7 @@ fn main() -> ExitCode {
             Command::Admission(args) => admission(args).await,
             Command::Create(args) => create::run(args).await,
             Command::Stop(args) => stop::run(args).await,
+            Command::Versions(args) => versions::run(args).await,
             Command::Echo(args) => echo::run(args).await,
             Command::Bare(args) => bare::run(args).await,
         }
@@ -118,19 +121,11 @@ fn main() -> ExitCode {
 
 async fn admission(args: &Args) -> Result<(), BenchError> {
     let directory = tempfile::tempdir()?;
-    let tls = certificates::client(certificates::write(directory.path(), certificates::NAME)?)?;
     let cluster = Cluster::start()?;
-    let answers = directory.path().join("answers");
-    std::fs::create_dir(&answers)?;
-    let setup = Setup {
-        directory: directory.path().to_owned(),
-        answers,
-        kubeconfig: cluster.kubeconfig(directory.path()),
-        guardian: args.guardian.clone(),
-        peer: args.peer.clone(),
-    };
     let cases: Vec<Case> = names().filter(|name| name.contains(&args.case)).filter_map(case).collect();
-    let mut bench = Bench { setup, tls, scale: args.scale, answers: BTreeMap::new() };
+    let mut bench = Bench::new(directory.path(), &cluster, &args.guardian)?;
+    bench.setup.peer.clone_from(&args.peer);
+    bench.scale = args.scale;
     bench.check(&cases).await?;
 
     let mut rows: Vec<Row> = Vec::new();
@@ -165,6 +160,21 @@ struct Bench {
 }
 
 impl Bench {
+    /// Writes the files that the servers need into the directory. The benchmark has no peer yet.
+    fn new(directory: &Path, cluster: &Cluster, guardian: &Path) -> Result<Self, BenchError> {
+        let tls = certificates::client(certificates::write(directory, certificates::NAME)?)?;
+        let answers = directory.join("answers");
+        std::fs::create_dir(&answers)?;
+        let setup = Setup {
+            directory: directory.to_owned(),
+            answers,
+            kubeconfig: cluster.kubeconfig(directory),
+            guardian: guardian.to_owned(),
+            peer: PathBuf::new(),
+        };
+        Ok(Self { setup, tls, scale: 1.0, answers: BTreeMap::new() })
+    }
+
     /// Sends each case to the guardian and the Go webhook once, verifies the answers in full, and keeps the guardian's for the echo.
     async fn check(&mut self, cases: &[Case]) -> Result<(), BenchError> {
         for kind in [Kind::Ours, Kind::Go] {

@@ -48,21 +48,21 @@ pub(crate) struct Row {
 }
 
 /// A median with the range of its values.
-struct Spread {
+pub(crate) struct Spread {
     median: f64,
     low: f64,
     high: f64,
 }
 
 impl Spread {
-    fn of(values: impl Iterator<Item = f64>) -> Self {
+    pub(crate) fn of(values: impl Iterator<Item = f64>) -> Self {
         let mut values: Vec<f64> = values.collect();
         values.sort_by(f64::total_cmp);
         let at = |index: usize| values.get(index).copied().unwrap_or(f64::NAN);
         Self { median: at(values.len() / 2), low: at(0), high: at(values.len().saturating_sub(1)) }
     }
 
-    fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         format!("{:.2}({:.2}..{:.2})", self.median, self.low, self.high)
     }
 }

@@ -15,6 +15,8 @@ pub(crate) enum Expected {
     Any,
     /// Exactly this answer.
     Exactly(Bytes),
+    /// An answer that allows the request.
+    Allowed,
     /// An answer that allows the request and has a patch. The operations in the Go webhook's patch are in a different order each time.
     Patch,
 }
@@ -27,18 +29,19 @@ impl Expected {
         let good = match self {
             Self::Any => true,
             Self::Exactly(expected) => expected == body,
+            Self::Allowed => has(b"\"allowed\":true"),
             Self::Patch => has(b"\"allowed\":true") && has(b"\"patch"),
         };
         if good { Ok(()) } else { Err(BenchError::Wrong(String::from_utf8_lossy(head).into_owned())) }
     }
 }
 
-/// Verifies an answer in full: the patch applies, and the result has every part that the guardian injects.
-pub(crate) fn rewrite(review: &str, answer: &[u8]) -> Result<(), BenchError> {
+/// Verifies an answer in full: the patch applies, and the result has every part that the guardian injects. Returns the review with that result.
+pub(crate) fn rewrite(review: &str, answer: &[u8]) -> Result<Value, BenchError> {
     let wrong = |what: &str| {
         BenchError::Wrong(format!("{what}: {}", String::from_utf8_lossy(answer.get(..answer.len().min(300)).unwrap_or_default())))
     };
-    let review: Value = serde_json::from_str(review)?;
+    let mut review: Value = serde_json::from_str(review)?;
     let answer_value: Value = serde_json::from_slice(answer)?;
     let response = answer_value.get("response").unwrap_or(&Value::Null);
     if response.get("uid") != guardian_test_json::at(&review, "/request/uid") || response.get("allowed") != Some(&json!(true)) {
@@ -46,11 +49,11 @@ pub(crate) fn rewrite(review: &str, answer: &[u8]) -> Result<(), BenchError> {
     }
     let patch = response.get("patch").and_then(Value::as_str).ok_or_else(|| wrong("no patch"))?;
     let patch: Patch = serde_json::from_slice(&STANDARD.decode(patch).map_err(|_invalid| wrong("no base64"))?)?;
-    let mut object = guardian_test_json::at(&review, "/request/object").cloned().unwrap_or_default();
-    json_patch::patch(&mut object, &patch).map_err(|error| wrong(&error.to_string()))?;
-    let template = guardian_test_json::at(&object, "/spec/template").unwrap_or(&Value::Null);
+    let object = guardian_test_json::at_mut(&mut review, "/request/object").ok_or_else(|| wrong("no object"))?;
+    json_patch::patch(object, &patch).map_err(|error| wrong(&error.to_string()))?;
+    let template = guardian_test_json::at(object, "/spec/template").unwrap_or(&Value::Null);
     match missing(template) {
-        None => Ok(()),
+        None => Ok(review),
         Some(part) => Err(wrong(&format!("the rewritten template lacks {part}"))),
     }
 }
