@@ -77,8 +77,10 @@ async fn cost(bench: &mut Bench, guardian: &Path, case: &Case) -> Result<Cost, B
         expected: Expected::Allowed,
         ..rewrite.clone()
     };
-    let rewrite = cpu_of_one(&server, &rewrite, usual(case)).await?;
-    let validation = cpu_of_one(&server, &validation, usual(case)).await?;
+    // A mean needs fewer requests than a 99th percentile.
+    let requests = usual(case) / 8;
+    let rewrite = cpu_of_one(&server, &rewrite, requests).await?;
+    let validation = cpu_of_one(&server, &validation, requests).await?;
     Ok(Cost { rewrite, validation })
 }
 
