@@ -100,7 +100,7 @@ async fn a_quiet_task_and_commands_that_follow_outlast_a_load_balancer() -> Outc
             cat history audit; echo "$(jobs -r | wc -l) follow""#;
         let said = run(ns, folder.path(), &format!("export HTTPS_PROXY={}\n{script}", proxy.url("http"))).await?.stdout;
         assert!(said.contains("awake") && !said.contains("lost") && said.contains("2 follow"), "{said}");
-        assert_eq!(said.matches("allow-deletion").count(), 1, "{said}");
+        assert_eq!(said.lines().filter(|line| line.contains("allow-deletion")).count(), 1, "{said}");
         Ok(())
     })
     .await
