@@ -54,9 +54,9 @@ lint: tools ## Format, clippy, ShellCheck, actionlint, dependencies, lock files,
 # `make test` needs no plugin of cargo. It compiles the libraries' tests except the command line's, and the test programs that are named here.
 # `make test-rest` runs all others. Both take a sample of the faults of a sweep and of the cases of a property.
 sample = SWEEP_ONE_IN=30 PROPTEST_CASES=50
-test_programs = admission in_memory integration rotate runner
+test_programs = admission integration rotate runner
 later_libraries = stateful-guardian guardian-bench-core guardian-bench-admission
-later_tests = lifecycle::tests::model any_call
+later_tests = lifecycle::tests::model exchange::model after_any_fault any_call every_command_of_ours
 # These need further programs, or are the two largest models.
 only_in_unit = in_lua with_jq whatever_the_order_nothing_is_started_twice whoever_wrote_it_meanwhile
 packages = --locked --workspace --exclude guardian-e2e --exclude guardian-script-tests
@@ -77,7 +77,7 @@ test-outside:
 	$(outside) $(fewer)
 
 in_test = ((kind(lib) $(patsubst %,- package(%),$(later_libraries))) $(patsubst %,+ binary(%),$(test_programs))) $(patsubst %,- test(%),$(later_tests))
-test-rest: ## What `make test` leaves out: the unit tests of src/ and benches/, and samples of the models and sweeps
+test-rest: ## What `make test` leaves out: the simulated cluster, the unit tests of src/ and benches/, and samples of the models and sweeps
 	$(sample) $(MAKE) --no-print-directory unit ONLY='all() - ($(in_test)) $(patsubst %,- test(%),$(only_in_unit))'
 
 # One in three tests waits for a process, so there are more threads than processors.

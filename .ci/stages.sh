@@ -62,8 +62,8 @@ policies() {
 postgres="$(policies postgres postgres-basic) engines/postgres-basic/tests/image* engines/postgres-basic/tests/charts"
 redis=$(policies redis redis-basic redis-failover)
 
-stage test           150 always 'make test' .
-stage test-rest       90 always 'make test-rest' .
+stage test           110 always 'make test' .
+stage test-rest      170 always 'make test-rest' .
 stage lint           120 always 'make lint' .
 stage scripts         90 always 'make scripts' engines crates/testing/scripts
 # `make test` and `make test-rest` run these tests with fewer cases, or leave them out because they need further programs.
