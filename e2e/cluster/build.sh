@@ -7,7 +7,8 @@
 # - K8S_RELEASES=PLACE takes them from there, a folder or an address with the layout of Kubernetes' own releases, vVERSION/bin/linux/amd64/kubelet and
 #   beside it kubelet.sha256.
 # - micromamba, where it is installed, takes them from conda-forge, which has packages of some versions.
-# With PACKAGED=1, etcd, CoreDNS and the CNI plugins also come from there. They are older than those that the tests use.
+# With PACKAGED=1, etcd, CoreDNS and the CNI plugins also come from there. They are older than those that the tests use. The CSI driver is left out
+# then, so that nothing is compiled.
 set -euo pipefail; NEW_CLUSTER=1; . "$(dirname "$0")/env.sh"
 [ ! -d "$BIN" ] || [ ! -d "$ADDONS" ] || { [ "${1:-}" != --basic ] && [ ! -d "$EXTRAS" ]; } || exit 0
 v=$K8S_VERSION; module=$HERE/kubernetes/$v
@@ -51,7 +52,7 @@ kubernetes() {                                       # directory
 }
 addons() {                                           # directory
   local out=$1; cd "$HERE/addons"; mkdir "$out/cni"
-  build -ldflags="-s -w" -o "$out/" ./csi-hostpath
+  [ -n "${PACKAGED:-}" ] || build -ldflags="-s -w" -o "$out/" ./csi-hostpath
   older_package "$out" coredns coredns=1.8.4 || build -ldflags="-s -w" -o "$out/" ./coredns
   older_package "$out/cni" "$(echo ../lib/cni/{bridge,loopback,host-local,portmap})" cni-plugins=1.3.0 ||
     build -ldflags="-s -w" -o "$out/cni/" github.com/containernetworking/plugins/plugins/{main/bridge,main/loopback,ipam/host-local,meta/portmap}

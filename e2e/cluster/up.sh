@@ -36,6 +36,17 @@ describe() {                                         # manifests...
     echo ---; sed -e "s|@NODE0_IP@|$(node_ip 0)|g" -e "s|@DNS_IP@|$DNS_IP|g" -e "s|@CA@|$(base64 -w0 "$PKI/ca.crt")|g" "$HERE/manifests/$m.yaml"
   done | kubectl apply -f - >>"$STATE/manifests.log" 2>&1
 }
+has_csi() { [ -x "$ADDONS/csi-hostpath" ]; }
+# A cluster without the CSI driver has ten local volumes on each node. Each can be used once.
+local_volumes() {
+  local node number folder
+  cat "$HERE/manifests/local-class.yaml"
+  for ((node = 0; node < NODES; node++)); do for number in {0..9}; do
+    folder=$STATE/volumes/local-$node-$number
+    mkdir -p "$folder"
+    sed -e "s|@NAME@|${folder##*/}|" -e "s|@FOLDER@|$folder|" -e "s|@NODE@|node-$node|" "$HERE/manifests/local-volume.yaml"
+  done; done
+}
 extras() {
   touch "$STATE/extras"                              # node 0 starts their programs now
   until_ok kubectl apply -f "$EXTRAS/crd"            # VolumeSnapshot
@@ -48,6 +59,7 @@ if [ -e "$STATE/up" ] && [ -n "$(living_state)" ]; then
   done
   . "$STATE/cluster.env"; "$HERE/status.sh" --quiet || repair
   if [ -z "$basic" ] && [ ! -e "$STATE/has-extras" ]; then
+    has_csi || die "the cluster in $STATE is the demonstration's, and has no CSI driver: make demo-down first"
     K8S_VERSION=$K8S_VERSION EXTRAS=$EXTRAS "$HERE/build.sh" || exit
     limit=$((SECONDS + 60)); extras; say "metrics and snapshots"
   fi
@@ -82,7 +94,13 @@ until_ok api_ready; say "API server ready"
 
 drivers() { [ "$(kubectl get csinode "node-$1" -o jsonpath='{.spec.drivers[*].name}' | wc -w)" = 2 ]; }
 [ -n "$basic" ] || extras & described=$!
-until_ok describe dns storage
+if has_csi; then
+  until_ok describe dns storage
+else
+  until_ok describe dns
+  local_volumes > "$STATE/local-volumes.yaml"
+  until_ok kubectl apply -f "$STATE/local-volumes.yaml"
+fi
 say "DNS and storage described"
 for ((n = 0; n < NODES; n++)); do
   until_ok kubectl get node "node-$n"
@@ -92,6 +110,6 @@ done
 kubectl label node node-0 node-role.kubernetes.io/control-plane= >/dev/null    # a kubelet may not set this label itself
 until kubectl wait --for=condition=Ready node --all --timeout=5s >/dev/null 2>&1; do alive; done; say "all nodes Ready"
 until_ok kubectl get serviceaccount default
-for ((n = 0; n < NODES; n++)); do until_ok drivers "$n"; done; wait $described
+for ((n = 0; n < NODES; n++)); do ! has_csi || until_ok drivers "$n"; done; wait $described
 touch "$STATE/up"; say "up: Kubernetes $K8S_VERSION"
 use_it

@@ -33,6 +33,8 @@ use super::cluster::{Cluster, ClusterTitle};
 use super::failure::Failure;
 use super::messages::with_clock;
 
+type BoxedCommand<'a> = futures::future::LocalBoxFuture<'a, Result<(), Failure>>;
+
 /// Who the API server's audit log says it is, and, up to the slash, the manager of the fields that it writes (`metadata.managedFields`).
 const AGENT: &str = concat!("guardian/", env!("CARGO_PKG_VERSION"));
 
@@ -94,10 +96,17 @@ fn pause(answer: &Response<Body>) -> Option<Duration> {
 impl Connection {
     /// Runs `body` with a client for the selected cluster.
     pub(crate) fn run<T>(&self, body: impl AsyncFnOnce(Cluster) -> Result<T, Failure>) -> Result<T, Failure> {
+        let mut result = None;
+        // The runtime and the login are compiled once, and not again for each command.
+        self.run_boxed(Box::new(|cluster| Box::pin(async { body(cluster).await.map(|value| result = Some(value)) })))?;
+        result.ok_or_else(|| "the command ended without a result".into())
+    }
+
+    fn run_boxed<'a>(&self, body: Box<dyn FnOnce(Cluster) -> BoxedCommand<'a> + 'a>) -> Result<(), Failure> {
         runtime()?.block_on(async {
             // A credential plugin may ask at the terminal, so the clock starts afterwards.
             let (client, name) = self.open(Patience::COMMAND).await?;
-            let command = Box::pin(body(Cluster { client: repeating(client), name, installation: self.installation.clone() }));
+            let command = body(Cluster { client: repeating(client), name, installation: self.installation.clone() });
             if self.shows_clock { with_clock(command).await } else { command.await }
         })
     }

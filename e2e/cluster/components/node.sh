@@ -37,5 +37,6 @@ if [ "$n" = 0 ]; then
   for c in etcd apiserver controller-manager scheduler dns; do respawn $c; done
   ( until [ -e "$STATE/extras" ]; do sleep 2; done; for c in metrics snapshot-controller csi-snapshotter; do respawn $c; done; wait ) &
 fi
-for c in containerd kubelet proxy storage; do respawn $c; done
+for c in containerd kubelet proxy; do respawn $c; done
+[ ! -x "$ADDONS/csi-hostpath" ] || respawn storage
 while :; do wait -n || sleep 0.2; done               # bash as PID 1 reaps orphans, such as containerd's shims

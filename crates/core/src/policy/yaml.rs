@@ -37,7 +37,7 @@ pub(super) fn read(text: &str) -> Result<Document, PolicyError> {
     })
 }
 
-/// The path as the author knows it: without the field `value` of [`serde_saphyr::Spanned`] and without keys that could not be read.
+/// The path as the author knows it: without the field `value` of a `Spanned` and without keys that could not be read.
 /// Overlong segments are truncated.
 fn pointed_at(path: &serde_path_to_error::Path) -> String {
     let mut text = String::new();

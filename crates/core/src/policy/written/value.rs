@@ -1,8 +1,11 @@
 //! Values as they are written.
 
 use std::borrow::Cow;
+use std::fmt;
+use std::marker::PhantomData;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_saphyr::Location;
 
@@ -30,11 +33,43 @@ pub(in crate::policy) struct Time(pub(in crate::policy) String);
 #[serde(transparent)]
 pub(in crate::policy) struct Scalar(pub(in crate::policy) String);
 
+/// The name of the newtype for which the YAML parser supplies a value together with its position.
+const WITH_POSITION: &str = "__yaml_spanned";
+
+/// This reads what `serde_saphyr::Spanned` reads. That type also supports other formats, for which it compiles the parser of `T` nineteen times.
+/// The protocol is internal to the parser, so `Cargo.toml` names its exact version.
 impl<'de, T: Deserialize<'de>> Deserialize<'de> for Spanned<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let serde_saphyr::Spanned { value, referenced, .. } = serde_saphyr::Spanned::deserialize(deserializer)?;
-        Ok(Self { value, referenced })
+        deserializer.deserialize_newtype_struct(WITH_POSITION, SpannedVisitor(PhantomData))
     }
+}
+
+struct SpannedVisitor<T>(PhantomData<T>);
+
+impl<'de, T: Deserialize<'de>> Visitor<'de> for SpannedVisitor<T> {
+    type Value = Spanned<T>;
+
+    fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("a value with its position")
+    }
+
+    fn visit_newtype_struct<D: Deserializer<'de>>(self, deserializer: D) -> Result<Self::Value, D::Error> {
+        deserializer.deserialize_any(self)
+    }
+
+    /// The parser supplies a marker, the value, and the position where it is used, in this order.
+    fn visit_map<A: MapAccess<'de>>(self, mut entries: A) -> Result<Self::Value, A::Error> {
+        let _marker: bool = next_entry(&mut entries)?;
+        let value = next_entry(&mut entries)?;
+        let referenced = next_entry(&mut entries)?;
+        Ok(Spanned { value, referenced })
+    }
+}
+
+fn next_entry<'de, A: MapAccess<'de>, V: Deserialize<'de>>(entries: &mut A) -> Result<V, A::Error> {
+    // The path in an error message is made of the keys that were read as text.
+    entries.next_key::<String>()?;
+    entries.next_value()
 }
 
 /// The position of a value is not part of the document.
