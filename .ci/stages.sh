@@ -115,6 +115,8 @@ stage point-in-time  540 -      'e2e/suite.sh point-in-time' "$backups" "$archiv
 stage migrations     840 -      'e2e/suite.sh migrations' "$harness" "$postgres" 'e2e/tests/cluster/migrations*' docs/migrate.md "$exchange" \
   'crates/core/src/copy*' 'crates/core/src/backup/inventory*' src/cli/migrate.rs "$tasks" src/plumbing/{copy,isolation,sandbox}.rs \
   src/cli/flags/target.rs e2e/tests/cluster/data.rs "$(policies mysql-basic)" "$(images_of galera)" engines/mysql-basic/tests/charts
+sampled stage damage 900 - 'e2e/suite.sh damage' 'e2e/tests/cluster/damage*' "$exchange" 'crates/core/src/failed_start*' 'src/cli/restore*' \
+  src/ops/backup/{load,restore}.rs src/ops/replace.rs "$(policies mysql-basic mongodb-basic redis-basic postgres-basic)"
 sampled stage hardened 240 - 'e2e/suite.sh hardened' e2e/hardened e2e/tests/cluster/hardened.rs 'crates/core/src/image_programs*' \
   'src/ops/check*' "$guard" "$archive" "$postgres"
 stage argo           600 -      'e2e/suite.sh argo' e2e/argo 'e2e/tests/cluster/argo*' docs/gitops.md crates/objects/src/gitops.rs "$postgres" \

@@ -22,7 +22,7 @@ find_guardian() { there=$(kubectl -n stateful-guardian get deployment guardian-w
 await_build() {
   echo "Waiting for cargo, which compiles the dependencies, the guardian and then its runner. The first time, that takes several minutes."
   tail --lines=1 --follow --pid="$building" "$build_log"
-  wait "$building" || true
+  wait "$building"
 }
 
 if users_cluster; then
@@ -63,8 +63,7 @@ if [ -z "$ours" ] && ! noted installed; then
   [ -n "${GUARDIAN:-}" ] || cargo build --locked --workspace --bin guardian
   program=${GUARDIAN:-$(make -s -f e2e/cluster.mk bin)/debug/guardian} image=''
 else
-  [ -z "$ours" ] || await_build
-  make --no-print-directory -f e2e/cluster.mk image PROFILE=dev
+  { [ -n "$ours" ] && await_build; } || make --no-print-directory -f e2e/cluster.mk image PROFILE=dev
   built=${CARGO_TARGET_DIR:-target}/image; program=$built/guardian
   image=$(e2e/demo/load.sh "$built/stateful-guardian.tar")
 fi

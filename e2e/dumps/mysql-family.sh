@@ -7,6 +7,7 @@ fixtures=$here/mysql-family
 applications=$("$fixtures/applications.sh")
 . "$here/mysql-family/checks.sh"
 . "$here/mysql-family/inspection.sh"
+. "$here/mysql-family/repairs.sh"
 
 sql() { in_pod "$1" sh -c 'MYSQL_PWD=$MYSQL_ROOT_PASSWORD "$@"' sh "$client" "$socket" -uroot -BN --comments --default-character-set=utf8mb4 "${@:2}"; }
 
@@ -55,7 +56,7 @@ more_checks() {
   local check
   install copy new-secret
   for check in ${CHECKS:-accounts_work group_member exact_copy digests one_database released_dump replacement late_writer refusals limited_login omissions replica $product \
-    temporary_server monitor shortages identity passwords stored_passwords certificate ${product}_upgrade}; do
+    position copy_source options temporary_server monitor shortages identity passwords stored_passwords certificate ${product}_upgrade}; do
     "check_$check"
     echo "ok: ${check//_/ }, after $SECONDS s"
   done

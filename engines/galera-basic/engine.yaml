@@ -24,6 +24,7 @@ manifest:
   - scripts/monitor.sh
   - scripts/metric.sh
   - scripts/preflight.sh
+  - ../mysql-basic/scripts/purge.sh
   - ../mysql-basic/scripts/backup-dump.sh
   - ../mysql-basic/scripts/backup-load.sh
   - ../mysql-basic/scripts/backup-verify.sh
@@ -46,7 +47,7 @@ versions:
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 - revision: "30dc6942d75fc499"
-  corrects: a missing or failing program is an error, and never gives a wrong answer; it logs in to MariaDB 11.4 and later without TLS
+  corrects: a missing or failing program is an error, and never gives a wrong answer; it logs in to MariaDB 11.4 and later without TLS; it has the task purge-binary-logs, which also works on a full volume; dumps have their position in the binary log
   worksBeside: [1, 2, 3, 4]
 stages:
   charts: {seconds: 180, sampled: true}

@@ -21,6 +21,7 @@ tasks:
   load: {script: backup-load.sh, target: any, timeout: 24h}
   verify: {script: backup-verify.sh, target: any, timeout: 12h}
   inventory: {script: backup-inventory.sh, target: any, timeout: 10m}
+  purge-binary-logs: {script: purge.sh, timeout: 10m}
   preflight: {script: preflight.sh}
 monitor: {script: monitor.sh}
 metrics:

@@ -19,6 +19,7 @@ manifest:
   - scripts/fence.sh
   - scripts/synced.sh
   - scripts/writes.sh
+  - ../mysql-basic/scripts/purge.sh
   - ../mysql-basic/scripts/backup-dump.sh
   - ../mysql-basic/scripts/backup-load.sh
   - ../mysql-basic/scripts/backup-verify.sh
@@ -42,7 +43,7 @@ versions:
   corrects: its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 - revision: "ca0845fb4debff3b"
-  corrects: a backup or a restore fails when a program is missing or fails
+  corrects: a backup or a restore fails when a program is missing or fails; it has the task purge-binary-logs, which also works on a full volume; dumps have their position in the binary log
   worksBeside: [1, 2, 3, 4]
 with:
   clientService: {variable: CLIENT_SERVICE, is: Service, example: galera-client}

@@ -68,7 +68,7 @@ versions:
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 - revision: "4a563ee0c573fe30"
-  corrects: a missing or failing program is an error, and never gives a wrong answer; mongosh sends no telemetry
+  corrects: a missing or failing program is an error, and never gives a wrong answer; mongosh sends no telemetry; it says beforehand that an image cannot be backed up, and does not start on the half-moved files of a restore
   worksBeside: [1, 2, 3, 4]
 with:
   clientCertificate: {variable: CLIENT_CERTIFICATE_FILE, is: File, found: true, example: /etc/tls/client.pem}

@@ -38,6 +38,32 @@ database:
       warning: MySQL 8.4 locks out accounts that use mysql_native_password, and cannot be downgraded. Look for them in mysql.user first
     - release: "9.0"
       warning: MySQL 9 locks out accounts that use mysql_native_password, and cannot be downgraded. Look for them in mysql.user first
+    # The options that `mysqld --verbose --help` lists in one release, and no longer in the next that was compared.
+    removedOptions: &removedOptions
+    - release: "8.0"
+      names: >-
+        date_format datetime_format des_key_file disable_partition_engine_check ignore_builtin_innodb ignore_db_dir innodb_checksums
+        innodb_file_format innodb_file_format_check innodb_file_format_max innodb_large_prefix innodb_locks_unsafe_for_binlog
+        innodb_stats_sample_pages innodb_support_xa innodb_undo_logs internal_tmp_disk_storage_engine log_builtin_as_identified_by_password
+        log_syslog log_syslog_facility log_syslog_include_pid log_syslog_tag log_warnings max_tmp_tables metadata_locks_cache_size
+        metadata_locks_hash_instances multi_range_count old_passwords query_cache_limit query_cache_min_res_unit query_cache_size
+        query_cache_type query_cache_wlock_invalidate secure_auth show_compatibility_56 sync_frm temp_pool time_format
+    - release: "8.4"
+      names: >-
+        abort_slave_event_count admin_ssl avoid_temporal_upgrade binlog_transaction_dependency_tracking character_set_client_handshake
+        default_authentication_plugin disconnect_slave_event_count expire_logs_days group_replication_ip_whitelist
+        group_replication_recovery_complete_at innodb keyring_file_data language log_bin_use_v1_row_events master_info_file
+        master_info_repository myisam_repair_threads new no_dd_upgrade old old_style_user_limits relay_log_info_file
+        relay_log_info_repository show_old_temporals skip_host_cache slave_rows_search_algorithms ssl transaction_write_set_extraction
+    - release: "9.0"
+      names: >-
+        mysql_native_password
+    - release: "9.3"
+      names: >-
+        innodb_log_file_size innodb_log_files_in_group innodb_undo_tablespaces mysql_native_password_proxy_users
+    - release: "9.5"
+      names: >-
+        replica_parallel_type slave_parallel_type temptable_use_mmap
     folders: [{path: /var/lib/mysql}]
   # Their tags with one number do not follow those of the official image.
   - title: MySQL
@@ -49,6 +75,7 @@ database:
     oldestPatch: 8.0.35
     formats: *formats
     caveats: *caveats
+    removedOptions: *removedOptions
     folders: [{path: /var/lib/mysql}]
   - title: MariaDB
     images: [mariadb, mariadb-galera]
@@ -80,6 +107,8 @@ manifest:
   - scripts/store-password.sh
   - scripts/certificate.sh
   - scripts/preflight.sh
+  - scripts/purge.sh
+  - scripts/copy-source.sh
   - scripts/backup-dump.sh
   - scripts/backup-load.sh
   - scripts/backup-verify.sh
@@ -103,9 +132,9 @@ versions:
   released: 701d3b764811df27071fd7e9580a5f7a881893d9db53721ad040488336d7fb1d
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, a migration also compares large rows, and works with MySQL 9.6
   worksBeside: [1, 2, 3]
-  harm: can dump a replica that lacks a database if the CronJobs are those of 0.3.0 or earlier
+  harm: can dump a replica that lacks a database with CronJobs of 0.3.0, and advises a PURGE that can hang
 - revision: "c40e1f1fc79f0250"
-  corrects: a missing or failing program is an error, and never gives a wrong answer; it logs in to MariaDB 11.4 and later without TLS
+  corrects: a missing or failing program is an error, and never gives a wrong answer; it logs in to MariaDB 11.4 and later without TLS; it reports the server's options and a skipped mariadb-upgrade; it has the tasks purge-binary-logs and copy-source; dumps have their position in the binary log
   worksBeside: [1, 2, 3, 4]
 stages:
   charts: {seconds: 240}

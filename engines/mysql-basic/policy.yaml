@@ -24,6 +24,8 @@ tasks:
   load: {script: backup-load.sh, target: "role:primary", timeout: 24h}
   verify: {script: backup-verify.sh, target: "role:primary", timeout: 12h}
   inventory: {script: compare.sh, target: "role:primary", timeout: 10m}
+  purge-binary-logs: {script: purge.sh, timeout: 10m}
+  copy-source: {script: copy-source.sh, target: "role:replica", timeout: 24h}
   preflight: {script: preflight.sh}
   store-password: {script: store-password.sh, target: "role:primary", timeout: 2m}
   reload-certificate: {script: certificate.sh, timeout: 1m, retries: 2}

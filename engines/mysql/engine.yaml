@@ -18,6 +18,7 @@ manifest:
   - scripts/writes.sh
   - scripts/behind.sh
   - scripts/preflight.sh
+  - ../mysql-basic/scripts/purge.sh
   - ../mysql-basic/scripts/backup-dump.sh
   - ../mysql-basic/scripts/backup-load.sh
   - ../mysql-basic/scripts/backup-verify.sh
@@ -41,7 +42,7 @@ versions:
   corrects: its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 - revision: "fa94e42256c81e0a"
-  corrects: a backup or a restore fails when a program is missing or fails
+  corrects: a backup or a restore fails when a program is missing or fails; it has the task purge-binary-logs, which also works on a full volume; dumps have their position in the binary log
   worksBeside: [1, 2, 3, 4]
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /var/lib/mysql/data}

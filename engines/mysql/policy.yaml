@@ -24,6 +24,7 @@ tasks:
   load: {script: backup-load.sh, target: "role:primary", timeout: 24h}
   verify: {script: backup-verify.sh, target: "role:primary", timeout: 12h}
   inventory: {script: backup-inventory.sh, target: "role:primary", timeout: 10m}
+  purge-binary-logs: {script: purge.sh, timeout: 10m}
   preflight: {script: preflight.sh}
 metrics:
 - name: mysql_group_transactions_behind

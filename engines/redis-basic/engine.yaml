@@ -59,6 +59,7 @@ manifest:
   statefulSet: redis
   checksProgramsIn: allScripts
   scripts:
+  - scripts/check-data.sh
   - scripts/role.sh
   - scripts/writes.sh
   - scripts/monitor.sh
@@ -88,7 +89,7 @@ versions:
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 - revision: "646e14e56cfd61f5"
-  corrects: a missing or failing program is an error, and never gives a wrong answer
+  corrects: a missing or failing program is an error, and never gives a wrong answer; it does not start on the half-moved files of a restore
   worksBeside: [1, 2, 3, 4]
 with:
   port: {variable: HOOK_PORT, is: Port, example: "6379", found: true}

@@ -6,3 +6,6 @@ refuse_half_swapped() {
   echo "A restore or a migration has moved only some of the files in $mount_point. Nothing was changed. guardian status names the command that goes on." >&2
   exit 1
 }
+
+# Does so for every volume of the container, if the folder of the data is unknown. It needs old-data.sh.
+refuse_any_half_swapped() { for root in $(volumes); do refuse_half_swapped "$root"; done; }

@@ -11,15 +11,16 @@ use super::flags::duration;
 use super::flags::schedule::moved;
 use super::flags::target::Target;
 use super::output::confirm::confirm;
-use crate::ops::exchange::{Driver, deadline, migration, record, restore};
+use crate::ops::exchange::{Driver, deadline, dump, migration, record, restore};
 use crate::plumbing::cluster::Cluster;
 use crate::plumbing::connection::Connection;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::now;
+use crate::plumbing::set::Set;
 
 const KINDS: [Kind; 2] = [Kind::Migration, Kind::Restore];
 
-/// Continue or undo a migration or a restore with --replace, or delete the old files
+/// Continue or undo a migration or a restore that sets files aside, or delete the old files
 ///
 /// `guardian migrate` and `guardian restore` have the same actions.
 #[derive(Debug, clap::Args)]
@@ -108,6 +109,7 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
         };
         let result = match last.kind() {
             Kind::Migration => Box::pin(migration::resume(&mut driver)).await?,
+            Kind::Restore if last.backup.is_some() => Box::pin(dump::resume(&mut driver)).await?,
             Kind::Restore => Box::pin(restore::resume(&mut driver)).await?,
         };
         anstream::println!("{result}");
@@ -119,7 +121,10 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
 impl Flags {
     async fn take_over(&self, cluster: &Cluster, namespace: &str, exchange: &Exchange) -> Result<Driver, Failure> {
         if exchange.kind() == Kind::Restore && exchange.target == SideName::New && exchange.stage < ExchangeStage::Swapping {
-            restore::require_archive(cluster, namespace, exchange).await?;
+            match exchange.backup {
+                Some(_) => drop(dump::find_backup(Set::open(cluster, namespace, exchange.new.primary()).await?, exchange).await?),
+                None => restore::require_archive(cluster, namespace, exchange).await?,
+            }
         }
         Driver::take_over(cluster, namespace, Exchange { until: deadline(self.wait), failure: None, ..exchange.clone() }).await
     }

@@ -44,6 +44,9 @@ pub(super) struct Args {
     dry_run: bool,
 }
 
+/// The task with which a replica of MySQL or MariaDB gets a new copy.
+const COPY_SOURCE: &str = "copy-source";
+
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
     args.target.open(connection, async |set| {
         let (member, pod) = (Member::find(set, &args.pod).await?, &args.pod);
@@ -93,9 +96,18 @@ impl Args {
                 anstream::println!("    It also has the files that the {noun} has set aside, which `undo` may need.");
             }
         }
-        anstream::println!("Members in sync: {}", plan.in_sync.iter().copied().map(with_role).collect::<Vec<_>>().join(", "));
+        let primaries = member.others.iter().filter(|other| other.is_primary).map(|other| format!("{} (primary)", other.pod));
+        let in_sync = Vec::from_iter(plan.in_sync.iter().copied().map(with_role).chain(primaries));
+        anstream::println!("Members in sync: {}", in_sync.join(", "));
         if !member.policy.prepares_data() && member.policy.hooks.join.is_none() {
             anstream::println!("The policy has no hook that copies data, so the database or its chart has to do that.");
+        }
+        if member.policy.tasks.contains_key(COPY_SOURCE) {
+            let command =
+                format!("guardian run -n {} {} {COPY_SOURCE} --pod {}", member.set.namespace, member.set.name(), self.pod);
+            anstream::println!(
+                "A replica that only reads the binary logs misses those that are purged. `{command}` copies all data."
+            );
         }
     }
 }

@@ -202,7 +202,7 @@ impl SetSummary {
     /// What is worth knowing, and needs no action.
     pub(crate) fn notes(&self) -> Vec<String> {
         let of_ledger = self.ledger().into_iter().flat_map(|ledger| ledger.notes.clone());
-        let about_reserves = self.notes_about_reserves().chain(self.notes_about_crash_loops());
+        let about_reserves = self.notes_about_reserves().chain(self.notes_about_crash_loops()).chain(self.note_about_damage());
         of_ledger.chain(self.note_about_priority()).chain(about_reserves).collect()
     }
 

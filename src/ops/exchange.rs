@@ -3,7 +3,8 @@
 //!
 //! | module | what |
 //! |---|---|
-//! | `migration`, `restore` | the two ways to create the new data |
+//! | `migration`, `restore`, `dump` | the ways to create the new data: from the old data, from the archive, and from a stored dump |
+//! | `database`, `hidden_server` | a StatefulSet with the policy whose tasks run in it, and its server in a pod that no Service selects |
 //! | `begin`, `preflight` | the running database, and what is checked while it still serves |
 //! | `record` | the exchange in the ledgers, and which command carries it out |
 //! | `park` | the finalizers and the placeholders |
@@ -14,7 +15,10 @@
 
 pub(crate) mod archive;
 mod begin;
+mod database;
+pub(crate) mod dump;
 mod files;
+mod hidden_server;
 pub(crate) mod migration;
 mod park;
 mod preflight;
@@ -26,6 +30,7 @@ mod worker;
 
 use std::time::Duration;
 
+use guardian_core::exchange::crash_loop::crash_loop;
 use guardian_core::exchange::{self, Facts, Next};
 use guardian_core::ledger::{Exchange, ExchangeStage as Stage, SideName};
 use guardian_core::scan::Kind;
@@ -49,6 +54,8 @@ const MOST_FILLS: u32 = 3;
 pub(crate) const PATIENCE: Duration = Duration::from_mins(30);
 /// How long a pod may take to start. A replica copies all data first.
 const OPENING: Duration = Duration::from_hours(12);
+/// How long a replica that has caught up may still lack a table.
+const REPLICAS_FOLLOW: Duration = Duration::from_mins(3);
 /// The pause between two looks while clients wait.
 const QUICKLY: Duration = Duration::from_millis(300);
 const SLOWLY: Duration = Duration::from_secs(1);
@@ -62,6 +69,11 @@ pub(crate) trait Filling {
 
     /// Looks whether the primary of this StatefulSet runs on the data toward which the exchange goes.
     async fn confirm(&self, exchange: &Exchange, set: &Set) -> Result<Found<()>, Failure>;
+
+    /// Looks whether the replicas have the new data, after their pods have settled.
+    async fn confirm_replicas(&self, _: &Driver) -> Result<Found<()>, Failure> {
+        Ok(Found::Done(()))
+    }
 }
 
 /// The command that carries an exchange out.
@@ -112,12 +124,7 @@ impl Driver {
         let stands = format!("{}: {}", exchange.progress(), exchange.advice(namespace));
         let state = if exchange.parks() { "The database is DOWN until another command goes on. " } else { "" };
         ended.map_err(|error| damage::quoting_stored(&stands, format!("{error}\n{state}The ledger says that {stands}")))?;
-        let result = match (exchange.target, exchange.opened) {
-            (SideName::Old, None) => {
-                format!("The {} was not carried out, and the database runs on its old data", exchange.noun())
-            }
-            (side, _) => format!("The database runs on its {} data. Note that {stands}", side.as_str()),
-        };
+        let result = exchange.outcome(namespace);
         let why = exchange.failure.as_deref().unwrap_or("the awaited release was not applied in time");
         if exchange.target == wanted {
             Ok(format!("{result}."))
@@ -283,7 +290,9 @@ impl Driver {
                 self.require_own().await?;
                 let set = Set::open(&self.cluster, &self.namespace, side.primary()).await?;
                 let view = set.view().await?;
-                worker::require_starting(&view, &self.namespace)?;
+                if !self.exchange.returns_to_damaged_files() {
+                    worker::require_starting(&view, &self.namespace)?;
+                }
                 if view.pods.is_empty()
                     && let Some(why) = self.cluster.refusals(&self.namespace).await.get(set.name())
                 {
@@ -293,15 +302,29 @@ impl Driver {
             },
         );
         primary.await?.or_fail(|why| format!("gave up waiting for the primary: {why}"))?;
+        if self.exchange.returns_to_damaged_files() {
+            return Ok(());
+        }
         say!("The primary runs on the {} data.", self.exchange.target.as_str());
         let (replicas, ()) = tokio::join!(self.until_settled(), Box::pin(archive::resume(self)));
-        replicas
+        replicas?;
+        wait::until("the replicas", REPLICAS_FOLLOW, async || filling.confirm_replicas(self).await).await
+    }
+
+    /// Fails if a pod of the target keeps crashing.
+    async fn refuse_crash_loop(&self) -> Result<(), Failure> {
+        let side = self.exchange.side(self.exchange.target);
+        let mut members = pods(&self.cluster, &self.namespace).await?;
+        members.retain(|pod| self.exchange.has_pod(pod.name()) && !pod.is_deleted());
+        members.sort_by_key(|pod| pod.name() != side.first_pod());
+        crash_loop(&members).map_or(Ok(()), |why| Err(format!("{why}, and `guardian status` quotes its log").into()))
     }
 
     async fn until_settled(&self) -> Result<(), Failure> {
         for layout in &self.exchange.side(self.exchange.target).sets {
             wait::until(&format!("StatefulSet {}", layout.name), OPENING, async || {
                 self.require_own().await?;
+                self.refuse_crash_loop().await?;
                 let set = Set::open(&self.cluster, &self.namespace, &layout.name).await?;
                 let view = set.view().await?;
                 let policy = set.policy(&set.observe().await?).await?;

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use guardian_cluster::if_unchanged;
 use guardian_core::ledger::{Exchange, Hold, Ledger, Record, Replacement, State, Verdict};
+use guardian_core::lifecycle::replace::OtherMember;
 use guardian_core::lifecycle::{Observed, Pod, replace};
 use guardian_core::policy::Policy;
 use guardian_core::request::replace as request;
@@ -16,6 +17,7 @@ use kube::Api;
 use kube::api::DeleteParams;
 use serde_json::json;
 
+use crate::ops::new::stored;
 use crate::plumbing::cluster::{Namespaced, call};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::now;
@@ -32,6 +34,8 @@ pub(crate) struct Member {
     name: String,
     observed: Observed,
     ordinal: u32,
+    /// The ready pods of the database's other StatefulSets.
+    pub(crate) others: Vec<OtherMember>,
 }
 
 /// A replacement that is safe, and for which the caller has the permissions.
@@ -51,6 +55,27 @@ pub(crate) struct Volume {
     pub(crate) set_aside_by: Vec<String>,
 }
 
+/// Finds the ready pods in the other StatefulSets of a database.
+async fn other_members(own: &Set) -> Result<Vec<OtherMember>, Failure> {
+    let objects = stored::objects(&own.cluster, &own.namespace).await?;
+    let around = Vec::from_iter(&objects);
+    let mut others = Vec::new();
+    for name in stored::database_of(&own.object, &around).into_iter().filter(|name| *name != own.name()) {
+        let set = Set::open(&own.cluster, &own.namespace, name).await?;
+        let view = set.view().await?;
+        let Ok(policy) = set.policy(&set.observe().await?).await else { continue };
+        let is_sound = view.ledger.as_ref().is_some_and(|ledger| !ledger.state.doubts_data());
+        let primaries = view.labelled_primaries(&policy);
+        let ready = view.pods.iter().filter(|(_, pod)| pod.is_ready() && !pod.is_deleted());
+        others.extend(ready.map(|(ordinal, pod)| OtherMember {
+            set: name.to_owned(),
+            pod: pod.name().to_owned(),
+            is_primary: is_sound && primaries.contains(ordinal),
+        }));
+    }
+    Ok(others)
+}
+
 impl Member {
     pub(crate) async fn find(set: Set, pod: &str) -> Result<Self, Failure> {
         let view = set.observe().await?;
@@ -64,7 +89,8 @@ impl Member {
         if stored.is_some_and(|stored| stored.label(names::GUARDED).is_none()) {
             return Err(format!("pod {pod} is not guarded, so its role is unknown: restart it first").into());
         }
-        Ok(Self { set, policy, name: pod.to_owned(), observed, ordinal })
+        let others = other_members(&set).await?;
+        Ok(Self { set, policy, name: pod.to_owned(), observed, ordinal, others })
     }
 
     pub(crate) fn pod(&self) -> Option<&Pod> {
@@ -72,7 +98,7 @@ impl Member {
     }
 
     fn check(&self, state: &State) -> Result<Vec<&Pod>, Failure> {
-        let checked = replace::check(&self.observed, &self.policy, state, self.ordinal);
+        let checked = replace::check(&self.observed, &self.policy, state, self.ordinal, &self.others);
         checked.map_err(|why| format!("cannot replace the volumes of pod {}: {why}", self.name).into())
     }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
+use guardian_core::failed_start;
 use guardian_core::finding::Severity;
 use guardian_core::ledger;
 use guardian_core::policy::Approvals;
@@ -82,17 +83,22 @@ pub(crate) async fn unseen_installation(cluster: &Cluster) -> Option<String> {
 async fn last_logs(cluster: &Cluster, set: &SetSummary) -> BTreeMap<String, String> {
     let pods = &cluster.api_for::<Pod>(&set.namespace.name);
     let logs = set.crashes(now()).take(MOST_LOGS).map(async |(pod, crash)| {
-        let container = Some(crash.container.clone());
-        let end = LogParams {
-            container,
-            previous: crash.is_previous,
-            tail_lines: Some(40),
-            limit_bytes: Some(1 << 20),
-            ..LogParams::default()
-        };
-        let log = timeout(LOG_TIMEOUT, pods.logs(&pod.name, &end)).await.ok()?.ok()?;
-        // The kubelet reports a log that it has lost in the place of that log.
-        (!log.starts_with("unable to retrieve container logs")).then(|| (pod.name.clone(), log))
+        // A container that has ended is the previous one as soon as the kubelet has noticed that.
+        for previous in [crash.is_previous, !crash.is_previous] {
+            let end = LogParams {
+                container: Some(crash.container.clone()),
+                previous,
+                tail_lines: Some(failed_start::LINES.into()),
+                limit_bytes: Some(1 << 20),
+                ..LogParams::default()
+            };
+            let log = timeout(LOG_TIMEOUT, pods.logs(&pod.name, &end)).await.ok()?.ok()?;
+            // The kubelet reports a log that it has lost in the place of that log.
+            if !log.starts_with("unable to retrieve container logs") {
+                return Some((pod.name.clone(), log));
+            }
+        }
+        None
     });
     join_all(logs).await.into_iter().flatten().collect()
 }

@@ -12,7 +12,7 @@ use guardian_webhook::configured::Configured;
 use guardian_webhook::paths::Paths;
 use guardian_webhook::server::clients::Clients;
 use guardian_webhook::server::tls::{self, Certificates, Oldest};
-use guardian_webhook::server::{self, Bounds, probe::Probe};
+use guardian_webhook::server::{self, probe::Probe};
 use guardian_webhook::store::Store;
 use prometheus::Registry;
 use tokio_util::sync::CancellationToken;
@@ -93,7 +93,7 @@ async fn serve(
         stop.run_until_cancelled(store.watch()),
         stop.run_until_cancelled(store.sweep(now)),
         stop.run_until_cancelled(certificates.watch(tls::POLL, now)),
-        server::serve(listener, tls, handler, Bounds::default(), metrics, stop.clone()),
+        handler.serve(listener, tls, metrics, stop.clone()),
         probes.serve(probe, stop.clone()),
     );
     Ok(())

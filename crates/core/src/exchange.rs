@@ -1,7 +1,7 @@
-//! The one way to exchange the data of a running database: for a restore to a moment, a major upgrade, and a move to another chart.
+//! The one way to exchange the data of a running database: for a restore, a major upgrade, and a move to another chart.
 //!
 //! The pods stop, and a finalizer keeps their names taken, so that `replicas` and the template stay the user's. Hidden pods create the new
-//! data in a folder of its own. Renames then set the old files aside, and put the new ones in their place. Nothing here knows a database.
+//! data in a folder of its own. Renames then set the old files aside, and put the new ones in their place.
 //!
 //! | module | what |
 //! |---|---|
@@ -12,11 +12,15 @@
 //! | `volumes`, `disk` | which files are the database's, and what `volumes.sh` finds on a volume |
 //! | `pods`, `swap_pod`, `resources` | the hidden servers, the pod that renames the files, and what they ask for |
 //! | `obstacles`, `room`, `placement` | what is refused before anything stops: for the release, for disks and quotas, and for nodes |
+//! | `dump_restore`, `top_of_volume` | what the restore of a dump needs, and which servers tolerate old files in their data directory |
+//! | `crash_loop` | the pods for which no restore waits |
 //! | `state` | what the ledger learns |
 //! | `messages` | what people are told |
 //! | `migration` | the rehearsal of a migration, and the comparison of its data |
 
+pub mod crash_loop;
 mod disk;
+mod dump_restore;
 mod facts;
 mod kind;
 mod layout;
@@ -35,10 +39,12 @@ mod swap;
 mod swap_pod;
 #[cfg(test)]
 pub(crate) mod tests;
+mod top_of_volume;
 mod undo;
 mod volumes;
 
 pub use disk::{Account, DiskUsage, Entry, VolumeStep};
+pub use dump_restore::{DumpRestore, MemberPod, NeededRoom};
 pub use facts::{Facts, Member, PodState};
 pub use kind::{Kind, RestoreRequest};
 pub(crate) use layout::layout_text;
@@ -54,5 +60,6 @@ pub use room::{Demand, Spill, require_room};
 pub use steps::{Next, releases};
 pub use swap::{Swap, VolumeFiles, removal};
 pub use swap_pod::SwapPod;
+pub use top_of_volume::refuse_files_at_top;
 pub use undo::{to_discard, unused_claims};
 pub use volumes::{DataMount, Server, VolumeChoices, data_folders, with_files_of};

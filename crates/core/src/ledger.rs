@@ -57,7 +57,7 @@ pub use capacity::{Capacity, MemoryUse, PodUse, Reserve, ReserveState, VolumeUse
 pub use content::{Content, Fingerprint, GoodBackup, Load, Suspicion};
 pub use data::{DataLoss, EarlierData, KnownData, MemberData};
 pub use episode::{Episode, Run, Scope};
-pub use exchange::{DataFolders, Exchange, ExchangeStage, Rehearsed, Replay, SetLayout, Side, SideName};
+pub use exchange::{DataFolders, Exchange, ExchangeStage, Rehearsed, Replay, RestoredBackup, SetLayout, Side, SideName};
 pub use failover::{Candidate, Failover, Outage, Setback, Stage};
 pub use former::DepartedMember;
 pub use history::{MAX_RECORD, MAX_RECORDS, Record, Verdict, failures};

@@ -40,6 +40,7 @@ pub mod draft;
 pub mod drill;
 pub mod dump_source;
 pub mod exchange;
+pub mod failed_start;
 pub mod finding;
 pub mod guard_status;
 pub mod image_programs;

@@ -23,7 +23,7 @@ models! {
         priority, priority_mut: Option<i64> = "/priority";
         restart_policy: &str = "/restartPolicy";
         grace_period_seconds: Option<u64> = "/terminationGracePeriodSeconds";
-        active_deadline_seconds: Option<u64> = "/activeDeadlineSeconds";
+        active_deadline_seconds, active_deadline_seconds_mut: Option<u64> = "/activeDeadlineSeconds";
         host_network, host_network_mut: bool = "/hostNetwork";
         node_name: &str = "/nodeName";
         node_selector, node_selector_mut: Texts = "/nodeSelector";

@@ -22,6 +22,7 @@ use std::time::{Duration, Instant};
 
 use audit::Audit;
 use denials::Denials;
+use futures::future::BoxFuture;
 use guardian_cluster::registered::{counters, histograms};
 use guardian_core::admission::{self, ClusterFacts, Reason, Review, Settings, Verb, Verdict};
 use guardian_core::policy::Approval;
@@ -31,8 +32,10 @@ use jiff::Timestamp;
 use paths::{Kind, Paths, WebhookPath};
 use prometheus::{HistogramVec, IntCounterVec, Registry};
 use store::{POLICY_REVIEW_LIMIT, REVIEW_LIMIT, Store};
+use tokio::net::TcpListener;
 use tokio::sync::Mutex;
 use tokio::time;
+use tokio_util::sync::CancellationToken;
 
 use crate::server::{Answer, Handler, is_abandoned};
 
@@ -93,6 +96,18 @@ impl Webhook {
         let seconds = histograms(registry, ("guardian_admission_seconds", "decision"), help, buckets)?;
         let (large, denials) = (Mutex::new(()), Denials::default());
         Ok(Self { paths, store, settings, large, denials, audit, clock: Box::new(clock), requests, seconds })
+    }
+
+    /// Answers reviews until `shutdown`, as [`server::serve`] describes. The box has this crate compile the server, with its own level
+    /// of optimisation.
+    pub fn serve(
+        self: Arc<Self>,
+        listener: TcpListener,
+        tls: Arc<rustls::ServerConfig>,
+        metrics: server::Metrics,
+        shutdown: CancellationToken,
+    ) -> BoxFuture<'static, ()> {
+        Box::pin(server::serve(listener, tls, self, server::Bounds::default(), metrics, shutdown))
     }
 
     /// The verdict keeps its question if that stays without an answer.

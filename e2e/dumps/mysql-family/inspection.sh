@@ -205,6 +205,7 @@ check_mariadb_upgrade() {
   in_pod watched rm -f /data/db/mariadb_upgrade_info
   put_file watched /data/db/mysql_upgrade_info <<< 10.6.4-MariaDB
   shows '^warning: .* tables of 10.6.4, .*\[upgrade-skipped\]$' preflight_in watched
+  shows '\[upgrade-skipped\]$' inspect_in watched
   sql watched -e 'select version()' | put_file watched /data/db/mariadb_upgrade_info
   never_shows upgrade-skipped preflight_in watched
   stop_pod watched
@@ -245,8 +246,7 @@ check_shortages() {
   fill_volume watched 50
   prints 'binary-logs-fill-volume.*are shop/uploads.ibd' inspect_in watched
   prints binary-logs-fill-volume inspect_as_galera watched
-  sql watched -e 'flush binary logs'
-  eventually eval "sql watched -e 'purge binary logs before now()' && ! inspect_in watched | grep binary-logs"
+  eventually eval 'purge_in watched && ! inspect_in watched | grep binary-logs'
   rm watched.volume/filler
 
   sql watched -e 'set global max_connections = 10'

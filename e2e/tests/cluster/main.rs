@@ -13,6 +13,7 @@ mod charts;
 mod cli;
 mod clients;
 mod connections;
+mod damage;
 mod data;
 mod drills;
 mod engines;

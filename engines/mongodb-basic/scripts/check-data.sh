@@ -1,10 +1,13 @@
 #!/bin/sh
-# Keeps MongoDB from starting empty beside its old data. It changes nothing. The files do not show which versions can open them, and
+# Keeps MongoDB from starting empty beside its old data, or on half of its files. It changes nothing. The files do not show which versions can open them, and
 # mongod itself ends if it cannot.
 . ../../shared/old-data.sh
 
+. ../../shared/half-swapped.sh
+
 is_database() { [ -e "$1/WiredTiger" ] && [ -e "$1/_mdb_catalog.wt" ]; }
 
+refuse_any_half_swapped
 folder=${GUARDIAN_FOLDER:-${MONGODB_DATA_DIR:-}}
 if [ -z "$folder" ] && [ -d /bitnami/mongodb ]; then folder=/bitnami/mongodb/data/db; fi
 # A configuration file may name any folder, so the usual one is no evidence.

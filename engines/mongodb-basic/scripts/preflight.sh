@@ -10,6 +10,15 @@ set -eu
 # shellcheck disable=SC2034 # The included files read the variable.
 may_write=false
 
+check_backup_tools() {
+  local tool missing=''
+  for tool in mongosh mongodump mongorestore; do
+    command -v $tool > /dev/null || missing+="${missing:+ and }$tool"
+  done
+  [ -z "$missing" ] ||
+    warning "The guardian cannot back up this database, because its image lacks $missing. Use volume snapshots, or an image of MongoDB 5.0 or later that has its tools. [cannot-be-backed-up]"
+}
+
 check_storage() {
   local folder
   folder=$(setting dbpath storage.dbPath)
@@ -57,6 +66,7 @@ if is_true arbiterOnly; then
   exit 0
 fi
 check_storage
+check_backup_tools
 if has_its_data; then (report_passwords); fi
 if ! is_standalone; then
   check_replication

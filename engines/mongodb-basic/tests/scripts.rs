@@ -117,6 +117,13 @@ fn the_server_does_not_start_empty_beside_its_old_data() {
     in_folder("").succeeds();
 }
 
+#[test]
+fn the_server_does_not_start_on_a_volume_whose_files_are_half_swapped() {
+    let pod =
+        Script::of("mongodb-basic", "check-data.sh", "init").file("/proc/self/mountinfo", "2 1 8:1 / /data rw - ext4 disk rw\n");
+    pod.file("/data/.guardian-exchange/half-swapped", "").run().fails().says("guardian status").keeps("/data");
+}
+
 /// A server of this release. `document` has the fields of featureCompatibilityVersion, as pairs of a name and a value.
 fn inspect(release: &str, document: &str) -> Script {
     script("inspect.sh", "inspect", &[member(true, 1)])

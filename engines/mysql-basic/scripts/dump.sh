@@ -7,6 +7,8 @@
 
 . ./session.sh
 
+. ./log-position.sh
+
 has_applied() { read_replica_status && [ "$(own_position)" -ge "$goal" ]; }
 
 # is_synchronised SETTING reads with a setting that makes a member wait for all that its cluster has committed.
@@ -86,13 +88,13 @@ print_databases() {
     set -- "$@" --dump-history
     # mariadb-dump counts a history of transaction IDs as an error, and goes on without it only with --force. Any other error still fails the dump.
     if [ -n "$lost_histories" ]; then
-      errors=$(run_mysqldump "$@" --force 2>&1 >&3) || [ $? = 6 ] || fail "mariadb-dump has failed. $errors"
+      errors=$(dump_with_position "$@" --force 2>&1 >&3) || [ $? = 6 ] || fail "mariadb-dump has failed. $errors"
       errors=$(lines "$errors" | grep -v 'with transaction-precise history$') || true
       [ -z "$errors" ] || fail "$errors"
       return
     fi
   fi
-  run_mysqldump "$@"
+  dump_with_position "$@"
 } 3>&1
 
 # A column can name a spatial reference system that the user has defined.

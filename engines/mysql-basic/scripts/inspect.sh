@@ -1,5 +1,5 @@
 #!/bin/sh
-# Prints the server's version and folder, the releases that would lock out its accounts, the passwords of the pod that it rejects, and
+# Prints the server's version and folder, its options, the releases that would lock out its accounts, the passwords of the pod that it rejects, and
 # what it is running out of.
 set -u
 . ./client.sh
@@ -11,6 +11,8 @@ set -u
 . ./passwords.sh
 
 . ./shortages.sh
+
+. ./upgrades.sh
 
 . ../../postgres/scripts/mounts.sh
 
@@ -45,5 +47,7 @@ echo "version: $product $version"
 printf '%s\n' "folder: $folder"
 report_missed_volume "$folder"
 report_old_plugin
+report_options
+report_upgrade
 report_passwords | sed '/^ok/d'
 report_shortages

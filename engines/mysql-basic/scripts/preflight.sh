@@ -9,6 +9,8 @@ set -u
 
 . ./session.sh
 
+. ./upgrades.sh
+
 . ./passwords.sh
 # shellcheck disable=SC2034 # logins.sh reads the variable.
 may_write=false
@@ -35,17 +37,6 @@ report_replication() {
     echo "error: This server is a member of a Galera cluster, which this policy does not wait for. Use the policy galera-basic. [not-checked]"
   else
     echo "ok: This server has no source."
-  fi
-}
-
-# The file names the version that has created or last upgraded the system tables. Old versions did not write it at the creation.
-report_upgrade() {
-  [ "$product" = MariaDB ] || return 0
-  upgraded=$({ cat "$folder/mariadb_upgrade_info" || cat "$folder/mysql_upgrade_info"; } 2> /dev/null | tr -d '\0')
-  upgraded_series=$(echo "$upgraded" | series_of)
-  if [ "${upgraded_series:-$series}" -lt "$series" ]; then
-    echo "warning: MariaDB $version runs on the system tables of ${upgraded%%[!0-9.]*}, because mariadb-upgrade was skipped. Make a backup," \
-      "and run it. The official image does so at each start with MARIADB_AUTO_UPGRADE=1. [upgrade-skipped]"
   fi
 }
 

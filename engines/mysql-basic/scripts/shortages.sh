@@ -4,12 +4,14 @@
 
 . ../../shared/lasting.sh
 
+. ./gap.sh
+
 # On a full disk, SHOW BINARY LOGS waits for the session that cannot write, so the files are measured.
 report_binary_logs() {
   [ $((free_mib * 2)) -lt "$volume_mib" ] && base=$(ask_server 'select @@log_bin_basename') || return 0
   logs_mib=$(du -cm "$base".[0-9]* 2> /dev/null | tail -n 1 | cut -f1)
   [ $((${logs_mib:-0} * 4)) -ge "$volume_mib" ] || return 0
-  echo "warning: Binary logs fill more than a quarter of the volume. Lower binlog_expire_logs_seconds, or run \`flush binary logs; purge binary logs before now() - interval 1 day;\`. A replica that has not read them then needs a new copy. [binary-logs-fill-volume]"
+  echo "warning: Binary logs fill more than a quarter of the volume. \`guardian run -n $GUARDIAN_NAMESPACE ${GUARDIAN_POD%-*} purge-binary-logs --pod $GUARDIAN_POD\` removes all but the newest, also from a full volume. A replica that is away then needs a new copy. To keep fewer, lower binlog_expire_logs_seconds. [binary-logs-fill-volume]"
 }
 
 report_largest_tables() {
@@ -26,7 +28,12 @@ report_connections() {
 report_replication() {
   read_replica_status && [ -n "$status" ] || return 0
   lag=$(field Seconds_Behind_Source) delay=$(field SQL_Delay)
-  if ! is_replicating; then
+  if ! is_replicating && has_gap && has_source_purged; then
+    echo "warning: This replica serves old data, because its source has purged binary logs that it has not read." \
+      "\`guardian run -n $GUARDIAN_NAMESPACE ${GUARDIAN_POD%-*} copy-source --pod $GUARDIAN_POD\` gives it a new copy. [replica-disconnected]"
+  elif ! is_replicating && has_gap; then
+    echo "warning: This replica has applied binary logs that its source has lost, so it may have newer rows. $(advise_rescue) [replica-disconnected]"
+  elif ! is_replicating; then
     echo "warning: This replica does not replicate, so it serves old data. Mend the error in SHOW REPLICA STATUS, and run START REPLICA. [replica-disconnected]"
   elif [ "$lag" != NULL ] && [ $((${lag:-0} - ${delay:-0})) -gt 300 ]; then
     echo "warning: This replica is more than 5 minutes behind. End the sessions that block it in SHOW PROCESSLIST, or give it more CPU. [replica-behind]"

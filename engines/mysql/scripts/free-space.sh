@@ -3,5 +3,5 @@
 check_free_space() {
   free=$(df -Pk "$1" | sed -n '2s/.* \([0-9][0-9]*\)  *[0-9][0-9]*% .*/\1/p') || free=''
   [ "${free:-1024}" -ge 1024 ] ||
-    fail "The volume of $1 in $GUARDIAN_POD has no space left. Enlarge its PVC, or remove old binary logs with PURGE BINARY LOGS."
+    fail "The volume of $1 in $GUARDIAN_POD has no space left. Enlarge its PVC, or run the task purge-binary-logs in that pod."
 }

@@ -156,3 +156,11 @@ fn preflight_reports_an_empty_dir_snapshots_and_sentinel() {
     pod("pvc").run().says("ok: The data folder /data is on a volume");
     script("preflight.sh", "preflight", &server("", "secret")).run().succeeds().says("error: Redis accepts no password");
 }
+
+#[test]
+fn the_server_does_not_start_on_a_volume_whose_files_are_half_swapped() {
+    let pod =
+        || Script::of("redis-basic", "check-data.sh", "init").file("/proc/self/mountinfo", "2 1 8:1 / /data rw - ext4 disk rw\n");
+    pod().file("/data/.guardian-exchange/half-swapped", "").run().fails().says("guardian status").keeps("/data");
+    pod().file("/data/.guardian-exchange/id/state", "").run().succeeds();
+}

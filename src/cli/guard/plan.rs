@@ -61,7 +61,7 @@ fn show_restart(member: &Member) {
     if let Some(loss) = &member.outlook.loss {
         anstream::println!("    You have accepted that {loss}");
     }
-    let or_elected = if member.set.object.replicas() > 1 { ", or until another pod is elected" } else { "" };
+    let or_elected = if member.policy.may_move_primary(&member.set.object) { ", or until another pod is elected" } else { "" };
     for primary in member.primaries_left() {
         let took = member.last_starts.get(primary).map(|took| format!(" Its last start took {} s.", took.as_secs()));
         anstream::println!("    Writes pause while the primary {primary} restarts{or_elected}.{}", took.unwrap_or_default());

@@ -1,5 +1,7 @@
 //! `guardian restore dump`: loads a dump into a database, or into a copy beside it.
 
+pub(super) mod set_aside;
+
 use clap::builder::NonEmptyStringValueParser;
 use guardian_core::backup::jobs::{self, Worker};
 use guardian_core::backup::rights::Rights;
@@ -20,12 +22,14 @@ use crate::plumbing::set::Set;
 ///
 /// First install the StatefulSet and its policy as usual. The command waits until the database runs, streams the backup from restic into the policy's task
 /// `load`, runs the task `verify`, and compares the result with the backup's inventory. `load` refuses a database that has data, unless you add --replace.
+/// If the server cannot start or cannot be dumped, use --set-aside.
 /// You need the permissions of `guardian run`, and either restic with its usual variables, such as RESTIC_REPOSITORY, or --secret.
 #[derive(Debug, clap::Args)]
-#[command(after_help = "Examples:
+#[command(group = clap::ArgGroup::new("replacing").multiple(true), after_help = "Examples:
   guardian restore dump -n shop postgres --backup latest --secret backups/restic
   guardian restore dump -n shop postgres --backup 4f1c9a2e --to earlier
   guardian restore dump -n shop postgres --backup 4f1c9a2e --database orders --replace
+  guardian restore dump -n shop mariadb --backup latest --set-aside
   guardian restore dump -n staging postgres --backup 4f1c9a2e --of shop/postgres")]
 pub(in crate::cli) struct Args {
     #[command(flatten)]
@@ -40,10 +44,12 @@ pub(in crate::cli) struct Args {
     #[arg(long, value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
     pub(super) database: Option<String>,
     /// Delete the present data, after a dump of it is stored. Shows what will go, and asks
-    #[arg(long, conflicts_with = "to")]
+    #[arg(long, conflicts_with = "to", group = "replacing")]
     pub(super) replace: bool,
+    #[command(flatten)]
+    pub(super) aside: set_aside::Flags,
     /// Replace without asking
-    #[arg(long, requires = "replace")]
+    #[arg(long, requires = "replacing")]
     pub(super) yes: bool,
     /// Leave the database alone, and load the dump into an isolated copy in the new namespace NAMESPACE-NAME
     #[arg(long, value_name = "NAME", value_parser = new_name)]
@@ -71,10 +77,13 @@ impl Args {
         if self.to.is_some() && self.job.print_job {
             return Err(Failure::usage("--print-job cannot be used with --to, because the command itself creates the copy"));
         }
-        if self.to.is_none() && !self.without.volumes.is_empty() {
-            return Err(Failure::usage("--without-volume needs --to"));
+        if self.to.is_none() && !self.aside.set_aside && !self.without.volumes.is_empty() {
+            return Err(Failure::usage("--without-volume needs --to or --set-aside"));
         }
         self.target.open(connection, async |set| {
+            if self.aside.set_aside {
+                return Box::pin(set_aside::run(self, set)).await;
+            }
             let scope = Scope { database: self.database.clone(), replaces: self.replace };
             let is_into_copy = self.into_copy.as_deref() == Some(set.uid());
             let request = Request { id: self.backup.clone(), of: self.of.clone(), scope, is_into_copy };

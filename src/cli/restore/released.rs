@@ -10,7 +10,7 @@ use crate::plumbing::failure::Failure;
 
 /// Restore a dump, a moment of PostgreSQL, or a volume snapshot
 ///
-/// `continue`, `undo` and `discard` follow a `restore time --replace`.
+/// `continue`, `undo` and `discard` follow a `restore dump --set-aside` or a `restore time --replace`.
 ///
 /// Without a subcommand, --backup means `dump`, --to-time or --before-transaction means `time`, and --from with --to means `snapshot`. The other
 /// flags, such as --namespace, are the same.
@@ -82,6 +82,7 @@ impl Args {
                 without,
                 into_copy: None,
                 preview: false,
+                aside: dump::set_aside::Flags::default(),
                 storage_class,
                 job,
             })

@@ -8,6 +8,7 @@ use guardian_core::backup::inventory::{Inventory, in_units};
 use guardian_core::backup::loading::{BEGUN, DATABASE_VARIABLE, LoadEnd, REPLACE_VARIABLE};
 use guardian_core::backup::stored::Backup;
 use guardian_core::backup::{INVENTORY, LOAD, VERIFY};
+use guardian_core::exchange::crash_loop::crash_loop;
 use guardian_core::ledger::{Load, State};
 use guardian_core::lifecycle::command::Command;
 use guardian_core::names;
@@ -41,6 +42,11 @@ pub(crate) struct Scope {
     /// Whether existing data is replaced.
     pub(crate) replaces: bool,
 }
+
+/// A pod keeps crashing, so that waiting for it is of no use.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub(super) struct CrashLoop(String);
 
 /// The tasks that load a backup into one StatefulSet.
 pub(super) struct Loader<'a> {
@@ -214,6 +220,9 @@ async fn wait_for(Runner { set, policy, .. }: &Runner, obstacle: impl Fn(&View) 
     wait::until(&set.full_name(), START, async || {
         let view = set.view().await?;
         view.pods.values().try_for_each(isolation::require_passed)?;
+        if let Some(why) = crash_loop(view.pods.values()) {
+            return Err(CrashLoop(why).into());
+        }
         let primary = || Found::Done(view.labelled_primaries(policy).first().copied().unwrap_or(view.set.first_ordinal()));
         Ok(obstacle(&view).map_or_else(primary, Found::Pending))
     })

@@ -7,12 +7,15 @@ use guardian_core::backup::INVENTORY;
 use guardian_core::backup::choice::{self, Wanted};
 use guardian_core::backup::inventory::Inventory;
 use guardian_core::backup::stored::{Backup, Hosts};
+use guardian_core::exchange::crash_loop::advice_to_set_aside;
 use guardian_core::ledger::{Fingerprint, Verdict};
+use guardian_core::policy::Policy;
 use guardian_core::reason;
+use tokio::io::{self, AsyncRead};
 
-use super::load::Loader;
 pub(crate) use super::load::Scope;
-use super::restic::Restic;
+use super::load::{CrashLoop, Loader};
+use super::restic::{Download, Restic};
 use super::{create, damage, fingerprint, soundness, step, task};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::ledger;
@@ -39,7 +42,7 @@ pub(crate) struct Request {
 pub(crate) struct Chosen {
     pub(crate) backup: Backup,
     host: String,
-    inventory: Inventory,
+    pub(crate) inventory: Inventory,
 }
 
 /// The present data that a restore would replace.
@@ -50,6 +53,29 @@ pub(crate) struct Replaced {
 }
 
 impl Chosen {
+    /// Reads the whole backup, and fails if it is damaged or incomplete.
+    pub(crate) async fn require_sound(&self, policy: &Policy) -> Result<(), Failure> {
+        say!("Reading {}, so that nothing stops if it is damaged or incomplete.", self.backup);
+        let scope = Scope { database: None, replaces: true };
+        step::interruptible(RESTORE, LONGEST, async |stop| {
+            soundness::require_sound(&Restic::new(stop), policy, &self.backup, &self.inventory, &scope).await
+        })
+        .await
+    }
+
+    /// Gives the dump to `take`. It fails unless restic has read and checked all of it.
+    pub(crate) async fn stream(
+        &self,
+        take: impl AsyncFnOnce(&mut (dyn AsyncRead + Unpin)) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        let take_all = async |mut download: Download<'_>| {
+            take(&mut download.data).await?;
+            io::copy(&mut download.data, &mut io::sink()).await?;
+            if download.is_complete.get() { Ok(()) } else { Err("restic has not read all of the backup".into()) }
+        };
+        step::interruptible(RESTORE, LONGEST, async |stop| Restic::new(stop).read(&self.backup, take_all).await).await
+    }
+
     /// The present databases that this backup lacks. A backup without an inventory has to be read for that.
     pub(crate) async fn missing_databases(&self, present: &Replaced) -> Result<Vec<String>, Failure> {
         let unlisted = present.inventory.databases_missing_in(&self.inventory);
@@ -90,8 +116,9 @@ impl Request {
             let line = format!("all data: policy {} has no task `inventory` that could list it", runner.policy.name);
             return Ok(Replaced { lines: vec![line], inventory: Inventory::default() });
         };
-        let primary = Loader::new(runner, &Restic::default(), &self.scope)?.primary().await?;
-        let all = task::inventory(runner, primary, &command).await?;
+        let primary = self.primary(&Loader::new(runner, &Restic::default(), &self.scope)?, runner).await?;
+        let listed = task::inventory(runner, primary, &command).await;
+        let all = listed.map_err(|error| self.with_way_out(runner, "the present data could not be listed", &error))?;
         let inventory = self.scope.database.iter().fold(all, |all, database| all.only(database));
         let mut lines = inventory.overview();
         if lines.is_empty() {
@@ -100,6 +127,23 @@ impl Request {
             );
         }
         Ok(Replaced { lines: lines.iter().map(|line| printable(line)).collect(), inventory })
+    }
+
+    /// Waits for the pods, and returns the ordinal of the primary. It does not wait for a pod that keeps crashing.
+    async fn primary(&self, loader: &Loader<'_>, runner: &Runner) -> Result<u32, Failure> {
+        match loader.primary().await {
+            Err(error) if !self.is_into_copy && error.cause::<CrashLoop>().is_some() => {
+                Err(self.with_way_out(runner, "the database does not run", &error))
+            }
+            found => found,
+        }
+    }
+
+    /// The failure of a restore that needs a healthy server, with the restore that needs none.
+    fn with_way_out(&self, runner: &Runner, because: &str, error: &Failure) -> Failure {
+        let of = self.of.as_ref().map(|of| format!(" --of {of}")).unwrap_or_default();
+        let advice = advice_to_set_aside(&runner.set.namespace, runner.set.name(), &format!("{}{of}", self.id));
+        damage::quoting(error, format!("nothing was replaced, because {because}: {error}\n{advice}"))
     }
 
     /// Restores the backup, and records that. Returns a sentence about the result.
@@ -145,7 +189,7 @@ impl Request {
         has_load_failed: &Cell<bool>,
     ) -> Result<String, Failure> {
         let (set, loader) = (&runner.set, Loader::new(runner, restic, &self.scope)?);
-        let primary = loader.primary().await?;
+        let primary = self.primary(&loader, runner).await?;
         let mut begins = format!("{} loads {backup} of {host}", runner.who);
         begins.extend(self.scope.database.iter().map(|database| format!(", only the database {database}")));
         let at_stake = Scope { replaces: self.scope.replaces && !self.is_into_copy, ..self.scope.clone() };
@@ -156,9 +200,7 @@ impl Request {
         checked.map_err(|error| damage::quoting(&error, format!("nothing was replaced: {error}")))?;
         if at_stake.replaces {
             let saved = create::of_replaced_data(runner, restic, primary).await;
-            let saved = saved.map_err(|error| {
-                damage::quoting(&error, format!("nothing was replaced, because the present data could not be backed up: {error}"))
-            })?;
+            let saved = saved.map_err(|error| self.with_way_out(runner, "the present data could not be backed up", &error))?;
             say!("The present data is in {saved}. Retention never deletes it.");
             begins = format!("{begins}, in place of the data that is now in {saved}");
         }

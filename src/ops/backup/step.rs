@@ -94,7 +94,7 @@ pub(crate) async fn interruptible<T>(
 }
 
 /// Runs work that has nothing to clean up, unless the token stops it.
-pub(super) async fn unless_stopped<T>(
+pub(crate) async fn unless_stopped<T>(
     stop: &CancellationToken,
     work: impl Future<Output = Result<T, Failure>>,
 ) -> Result<T, Failure> {

@@ -46,8 +46,8 @@ pub(super) async fn resume(driver: &Driver) {
 /// Makes a base backup if the former data was archived.
 pub(crate) async fn make_base(driver: &Driver) {
     let exchange = &driver.exchange;
-    let is_from_own_archive =
-        exchange.target == SideName::New && exchange.replay.as_ref().is_some_and(|replay| replay.of.is_none());
+    let replay = exchange.replay.as_ref().filter(|_| exchange.backup.is_none());
+    let is_from_own_archive = exchange.target == SideName::New && replay.is_some_and(|replay| replay.of.is_none());
     let former = exchange.side(exchange.target.other()).primary();
     if exchange.opened.is_some() && (is_from_own_archive || is_archived(driver, former).await) {
         say!("Making a base backup, so that new writes can be restored.");

@@ -127,7 +127,7 @@ impl Driver {
         Ok(self.exchange.require_open_to_old_user(servers, &found)?)
     }
 
-    async fn look_beside(&self, volumes: &PodVolumes, side: SideName) -> Result<Vec<VolumeFiles>, Failure> {
+    pub(super) async fn look_beside(&self, volumes: &PodVolumes, side: SideName) -> Result<Vec<VolumeFiles>, Failure> {
         let late = |_| {
             format!(
                 "no further pod can mount the volumes of {}. It needs room in the quota, and no `ReadWriteOncePod`",

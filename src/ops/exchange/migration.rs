@@ -3,14 +3,12 @@
 //!
 //! | module | what |
 //! |---|---|
-//! | `database` | a StatefulSet with the policy whose tasks run in it |
 //! | `plan` | the old database, the new one, and the objects of the copy |
 //! | `start` | the wait for the copy's server |
 //! | `rehearsal` | the dump, the load and the comparison |
 //! | `prepare` | what is checked before the real migration |
 //! | `fill` | its hidden servers, which dump and load |
 
-mod database;
 mod fill;
 mod plan;
 mod prepare;
@@ -19,7 +17,6 @@ mod start;
 
 use std::time::Duration;
 
-use database::Database;
 use guardian_core::exchange::VolumeChoices;
 use guardian_core::exchange::migration::Report;
 use guardian_core::guard_status;
@@ -27,6 +24,7 @@ use plan::Plan;
 pub(crate) use prepare::Prepared;
 
 use super::Driver;
+use super::database::Database;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::isolation;
 use crate::plumbing::manifests::Document;
@@ -105,7 +103,7 @@ impl Migration<'_> {
         if plan.policy.prepares_data() && guard_status::record(&set.object).is_none() {
             return Err(format!("the webhook has not guarded the copy in {namespace}: `guardian check` says why").into());
         }
-        Ok(Database { set, policy: plan.policy.clone(), is_hidden: false })
+        Ok(Database::for_migration(set, plan.policy.clone()))
     }
 }
 

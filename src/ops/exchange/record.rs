@@ -92,9 +92,12 @@ impl Driver {
         Ok(ledger::read(&self.cluster, (&self.namespace, set, "")).await?.state)
     }
 
-    /// Fails if another command has taken over.
+    /// Fails if another command has taken over. None can do so before the first record.
     pub(super) async fn require_own(&self) -> Result<(), Failure> {
-        let Exchange { id, driver, .. } = &self.exchange;
+        let Exchange { id, driver, version, .. } = &self.exchange;
+        if *version == 0 {
+            return Ok(());
+        }
         let first = self.ledger_of(self.exchange.sets().first().copied().unwrap_or_default()).await?;
         let is_own = first.exchanges.iter().any(|stored| (&stored.id, &stored.driver) == (id, driver));
         if is_own { Ok(()) } else { Err(Replaced.into()) }

@@ -1,6 +1,7 @@
 //! Reaches the volumes of each pod: through the running server, or through a pod of the exchange.
 
 use futures::future::try_join_all;
+use guardian_core::exchange::crash_loop::runs_steadily;
 use guardian_core::exchange::{DataMount, HiddenPod, Server, SwapPod, VolumeFiles, VolumeStep};
 use guardian_core::ledger::SideName;
 use guardian_core::names;
@@ -10,6 +11,7 @@ use super::templates::Templates;
 use super::worker::{self, Worker};
 use super::{Driver, pods};
 use crate::plumbing::failure::Failure;
+use crate::plumbing::now;
 
 /// The data mounts of one pod of the database, and the ways to reach them.
 pub(super) struct PodVolumes {
@@ -172,6 +174,9 @@ impl Driver {
 
 impl RunningServer {
     fn of(pod: &Pod, container: &str, mounts: &[DataMount]) -> Option<Self> {
+        if !runs_steadily(pod, container, now()) {
+            return None;
+        }
         let mounts = mounts.iter().map(|mount| mount.as_seen_by(pod, container)).collect::<Option<_>>()?;
         Some(Self { pod: pod.name().to_owned(), container: container.to_owned(), mounts })
     }

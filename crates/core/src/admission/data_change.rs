@@ -13,6 +13,7 @@ use super::json::Json;
 use super::review::{Review, Verb};
 use super::stateful_set::StatefulSet;
 use crate::backup::LOAD;
+use crate::backup::steps::BACKUP;
 use crate::gitops::Advice;
 use crate::ledger::{SideName, State};
 use crate::policy::{Labels, Policy};
@@ -22,8 +23,8 @@ use crate::{exchange, names};
 pub(super) enum DataChange {
     /// The data cannot follow. The message has none of the words for which a GitOps tool would delete the StatefulSet and create it again.
     Harms(String),
-    /// The data may not fit, but the user has the last word.
-    Doubtful(String),
+    /// The data may not fit, or has no way back. The user gets these warnings, and has the last word.
+    Risky(Vec<String>),
     /// The ledger may have the database's own answer. This is the result without it.
     NeedsLedger(Option<Box<Self>>),
 }
@@ -111,14 +112,21 @@ fn judge(
         revisions: facts.revisions.as_deref().unwrap_or_default(),
         before_rollout: current.as_deref(),
     };
-    let (objection, container) = match templates.concern(&evidence)? {
-        Concern::Doubt(doubt) => return Some(DataChange::Doubtful(format!("not checked: {doubt}"))),
-        Concern::Objection(objection, container) => (objection, container),
+    let one_way = || {
+        let one_way = templates.one_way(evidence.answer).filter(|_| !policy.cache && !evidence.has_only_replicas)?;
+        Some(format!("{one_way}. {}", last_backup(ledger)))
+    };
+    let (objection, container) = match templates.concern(&evidence) {
+        None => return one_way().map(|warning| DataChange::Risky(vec![warning])),
+        Some(Concern::Doubt(doubt)) => {
+            return Some(DataChange::Risky([format!("not checked: {doubt}")].into_iter().chain(one_way()).collect()));
+        }
+        Some(Concern::Objection(objection, container)) => (objection, container),
     };
     // The stored template may itself be the mistake, for example in a new StatefulSet on old volumes.
     if old.replicas() > 0 && old.ready_replicas() == 0 && !old.is_rolling_out() {
         let objection = objection.to_string();
-        return Some(DataChange::Doubtful(format!("allowed, because no pod is ready, but {}", objection.split(". ").next()?)));
+        return Some(DataChange::Risky(vec![format!("allowed, because no pod is ready, but {}", objection.split(". ").next()?)]));
     }
     let set = &new.name();
     let gitops = new.gitops();
@@ -128,6 +136,17 @@ fn judge(
         "the data of StatefulSet {set} cannot follow this change, so its pods stay as they are: {objection}.{revert} If you have prepared \
          the data, for example with an init container, first {allow}"
     )))
+}
+
+fn last_backup(ledger: Option<&State>) -> String {
+    let stored = ledger.and_then(|ledger| ledger.content.last_good.as_ref());
+    // The CronJobs of an earlier release record no ID.
+    let succeeded = ledger.and_then(|ledger| ledger.backups.get(BACKUP)?.succeeded);
+    match (stored, succeeded) {
+        (Some(backup), _) => format!("The last backup is {} of {:.0}", backup.id, backup.time),
+        (None, Some(time)) => format!("The last backup is of {time:.0}"),
+        (None, None) => "The guardian knows no backup".to_owned(),
+    }
 }
 
 /// Whether the StatefulSet or its pod template has the annotation for the image of this container.

@@ -199,7 +199,7 @@ impl Request {
     fn about_data(&self, change: DataChange, stored: &StoredObject, review: &Review<'_>, facts: &ClusterFacts) -> Verdict {
         let allowed = Verdict::untouched(Reason::NothingToGuard);
         match change {
-            DataChange::Doubtful(warning) => allowed.warn(warning),
+            DataChange::Risky(warnings) => warnings.into_iter().fold(allowed, Verdict::warn),
             DataChange::Harms(message) => {
                 let denied =
                     self.deny((Reason::DataCannotFollow, message), stored, facts.namespaces.get(review.namespace.as_ref()));

@@ -116,6 +116,23 @@ impl Inventory {
         self.names().next().is_some() || !self.objects.is_empty()
     }
 
+    /// Whether it counts any row, document or key.
+    #[must_use]
+    pub fn has_rows(&self) -> bool {
+        self.databases.values().any(|estimate| estimate.rows.is_some_and(|rows| rows > 0))
+    }
+
+    /// What a replica lacks of this inventory of its primary, as the end of a sentence about that replica.
+    #[must_use]
+    pub fn lack_of_replica(&self, replica: &Self) -> Option<String> {
+        let lacking = self.shortfall_of(replica).data;
+        if !lacking.is_empty() {
+            return Some(format!("lacks {}", some_of(lacking)));
+        }
+        // Without tables, as in Redis, only the number of keys tells. Estimates of rows differ between the members.
+        (!self.is_comparable() && self.has_rows() && !replica.has_rows()).then(|| "is empty".to_owned())
+    }
+
     /// Keeps what `later` has too. What was created or dropped between two inventories may or may not be in the dump between them.
     #[must_use]
     pub fn common(mut self, later: &Self) -> Self {

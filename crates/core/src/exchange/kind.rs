@@ -2,14 +2,14 @@
 
 use jiff::Timestamp;
 
-use crate::ledger::{Exchange, SideName};
+use crate::ledger::{Exchange, Replay, SideName};
 
 /// Where the new data of an exchange comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// From a dump of the old data.
     Migration,
-    /// From the archive.
+    /// From the archive, or from a stored dump.
     Restore,
 }
 
@@ -56,9 +56,24 @@ impl Exchange {
         if self.replay.is_some() { Kind::Restore } else { Kind::Migration }
     }
 
+    fn unfinished_restore(&self) -> Option<&Replay> {
+        self.replay.as_ref().filter(|_| self.is_open() && self.target == SideName::New)
+    }
+
+    /// Whether this is the unfinished restore of a dump of the StatefulSet `of`, whose ID begins with `id`.
+    pub fn restores_dump(&self, id: &str, of: Option<&str>) -> bool {
+        let has_id = self.backup.as_ref().is_some_and(|backup| backup.id.starts_with(id));
+        has_id && self.unfinished_restore().is_some_and(|replay| replay.of.as_deref() == of)
+    }
+
+    /// Whether the restore of a dump is undone. Its old files may be damaged, so nobody waits for a server to start on them.
+    pub fn returns_to_damaged_files(&self) -> bool {
+        self.backup.is_some() && self.target == SideName::Old
+    }
+
     /// Whether a request repeats the one with which this unfinished restore has begun.
     pub fn is_repeated_by(&self, request: &RestoreRequest<'_>) -> bool {
-        let Some(replay) = self.replay.as_ref().filter(|_| self.is_open() && self.target == SideName::New) else { return false };
+        let Some(replay) = self.unfinished_restore().filter(|_| self.backup.is_none()) else { return false };
         let is_same_target = match request.before_transaction {
             Some(id) => self.before_transaction == Some(id),
             None if request.to_latest => self.to_latest,

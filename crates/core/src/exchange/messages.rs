@@ -6,6 +6,7 @@ use guardian_objects::StatefulSet;
 
 use super::disk::{Entry, FOLDER};
 use super::swap::VolumeFiles;
+use super::top_of_volume::note_about_listed_folder;
 use super::volumes::Server;
 use crate::backup::inventory::in_units;
 use crate::ledger::{Exchange, ExchangeStage as Stage, SideName};
@@ -14,10 +15,30 @@ use crate::ledger::{Exchange, ExchangeStage as Stage, SideName};
 const NAMED: usize = 40;
 
 impl Exchange {
-    /// `migration`, or `restore to` with its moment.
+    /// `migration`, `restore to` with its moment, or `restore of backup` with its ID.
     #[must_use]
     pub fn noun(&self) -> String {
-        self.replay.as_ref().map_or_else(|| "migration".to_owned(), |replay| format!("restore to {}", replay.moment))
+        match (&self.backup, &self.replay) {
+            (Some(backup), _) => format!("restore of backup {:.8}", backup.id),
+            (None, Some(replay)) => format!("restore to {}", replay.moment),
+            (None, None) => "migration".to_owned(),
+        }
+    }
+
+    /// Which data the database has after the exchange has ended, in sentences.
+    #[must_use]
+    pub fn outcome(&self, namespace: &str) -> String {
+        let noun = self.noun();
+        let state = if self.returns_to_damaged_files() {
+            "The old files are back in place, and `guardian status` shows whether the server starts on them".to_owned()
+        } else {
+            format!("The database runs on its {} data", self.target.as_str())
+        };
+        match (self.target, self.opened) {
+            (SideName::Old, None) if self.returns_to_damaged_files() => format!("The {noun} was not carried out. {state}"),
+            (SideName::Old, None) => format!("The {noun} was not carried out, and the database runs on its old data"),
+            _ => format!("{state}. Note that {}: {}", self.progress(), self.advice(namespace)),
+        }
     }
 
     /// The command that continues, undoes or discards it, in backquotes.
@@ -134,7 +155,8 @@ pub fn volume_plan(exchange: &Exchange, old: &[Server<'_>], new: &[Server<'_>], 
     let mut fates: BTreeMap<String, String> =
         claims_of(old).iter().chain(&of_new).map(|claim| (claim.clone(), fate(claim))).collect();
     fates.extend(exchange.dump_claim.clone().map(|claim| (claim, "holds the dump, and is deleted afterwards".to_owned())));
-    fates.into_iter().map(|(claim, fate)| format!("The PVC {claim} {fate}.")).collect()
+    let sentences = fates.into_iter().map(|(claim, fate)| format!("The PVC {claim} {fate}."));
+    sentences.chain(note_about_listed_folder(volumes)).collect()
 }
 
 /// How to apply a version of a StatefulSet that Kubernetes would refuse as an update, if it would.

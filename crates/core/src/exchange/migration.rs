@@ -20,7 +20,7 @@ mod target;
 pub use comparison::require_accepted;
 pub use difference::{Difference, differences};
 pub use passwords::keep_present_passwords;
-pub use pod::{StartFailure, is_listening, mounts_with, start_failure};
+pub use pod::{FirstStart, StartFailure, is_listening, mounts_with, start_failure};
 pub use report::{Report, Room, Times};
 pub use target::{for_rehearsal, new_set, require_unmanaged, with_image};
 

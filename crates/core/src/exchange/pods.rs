@@ -78,6 +78,17 @@ impl HiddenPod {
         hidden
     }
 
+    /// Plans the server that creates the new data of an exchange. It sees the folder for that data in the place of its volumes.
+    #[must_use]
+    pub fn of_new_server(server: Server<'_>, policy: &Policy, exchange: &Exchange, name: &str) -> Self {
+        let mounts = exchange.first_data_mounts(server);
+        let mut pod = Self::of_server(server, &exchange.id, name);
+        if let Some(hook) = policy.hooks.init.as_ref().filter(|_| policy.prepares_data()) {
+            pod = pod.creating(server.set, hook);
+        }
+        pod.without_further_claims(&mounts).on_new_data(&mounts).with_programs_for(policy)
+    }
+
     /// The data mounts with the paths that they have in a pod of an exchange.
     pub fn own_mounts(mounts: &[DataMount]) -> Vec<DataMount> {
         mounts

@@ -1,3 +1,4 @@
+mod dump_restore;
 mod preflight;
 mod volumes;
 

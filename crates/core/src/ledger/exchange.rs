@@ -23,6 +23,9 @@ pub struct Exchange {
     /// What is restored. A migration has none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub replay: Option<Replay>,
+    /// The dump that is restored in place of a log. `replay` then has its time, so that earlier releases see a restore, too.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub backup: Option<RestoredBackup>,
     /// The database before the exchange.
     pub old: Side,
     /// The database after the exchange.
@@ -124,6 +127,16 @@ pub struct Replay {
     pub installation: String,
     /// Whether subscriptions stay enabled.
     pub keeps_subscriptions: bool,
+}
+
+/// The backup that a restore loads.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct RestoredBackup {
+    /// The ID of its snapshot.
+    pub id: String,
+    /// Whether its inventory counts any row, document or key.
+    pub has_rows: bool,
 }
 
 /// The database before or after an exchange.

@@ -46,6 +46,9 @@ pub struct Server {
     /// Its settings that matter for the next start, such as `appendonly no`.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub settings: BTreeSet<String>,
+    /// The names of the options in its configuration files.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub options: BTreeSet<String>,
     /// The releases from which on the data cannot be used.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub blocks: BTreeSet<Limit>,

@@ -137,6 +137,9 @@ fn galera(evidence: &Evidence<'_>) -> Option<Arrangement> {
     evidence.formed_by_chart()
 }
 
+/// The phrases that make MongoDB a member of a replica set.
+pub(super) const REPLICA_SET: [&str; 3] = ["--replSet ", "replSetName", "MONGODB_REPLICA_SET_NAME"];
+
 fn mongodb(evidence: &Evidence<'_>) -> Option<Arrangement> {
     let settings = evidence.settings;
     let mode = |variable: &str| settings.variables().get(variable).map(String::as_str);
@@ -147,7 +150,7 @@ fn mongodb(evidence: &Evidence<'_>) -> Option<Arrangement> {
         return Some(Arrangement::WithoutData("mongos routers"));
     }
     // Charts bring the script for a replica set also to a server that is none.
-    if evidence.replicas() == 1 && !settings.says_any(&["--replSet ", "replSetName", "MONGODB_REPLICA_SET_NAME"]) {
+    if evidence.replicas() == 1 && !settings.says_any(&REPLICA_SET) {
         return None;
     }
     evidence.formed_by_chart()

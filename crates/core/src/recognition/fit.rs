@@ -32,6 +32,22 @@ pub fn another_database(engine: &str, set: &StatefulSet) -> Option<&'static str>
     database::server(containers).map(|(database, _)| database.title()).or_else(unsupported)
 }
 
+impl crate::policy::Policy {
+    /// Whether another pod of this StatefulSet can become the primary while the present one restarts.
+    #[must_use]
+    pub fn may_move_primary(&self, set: &StatefulSet) -> bool {
+        let elects = |found: Recognised<'_>| {
+            let is_fixed = matches!(
+                found.arrangement,
+                Arrangement::Single | Arrangement::Nobody | Arrangement::FirstPod | Arrangement::TwoSets
+            );
+            found.database.description.elects || !is_fixed
+        };
+        let has_hook = self.hooks.switchover.is_some() || self.hooks.failover.is_some();
+        set.replicas() > 1 && (has_hook || super::recognise(set, &[]).map_or(true, elects))
+    }
+}
+
 impl Recognised<'_> {
     /// The policy that leaves the cluster to the chart.
     ///
@@ -69,6 +85,11 @@ impl Recognised<'_> {
     #[must_use]
     pub fn has_only_replicas(&self) -> bool {
         self.arrangement == Arrangement::TwoSets && !fixed_role(&self.settings).is_some_and(is_primary)
+    }
+
+    /// Whether it is a replica set of MongoDB, which may also have a single member.
+    pub(crate) fn is_replica_set(&self) -> bool {
+        self.database.has(Logic::MongoDb) && self.settings.says_any(&super::arrangement::REPLICA_SET)
     }
 
     /// The parts of a built-in policy that have no use or cannot work in this StatefulSet, for `without`.

@@ -52,7 +52,7 @@ pub(crate) use neighbours::words;
 pub use settings::Settings;
 pub(crate) use shell::MissingPrograms;
 pub use shell::lacks_shell;
-pub(crate) use stored_data::{AnyProgram, Doubt, Objection, StoredData, Transition, named_folder};
+pub(crate) use stored_data::{AnyProgram, Doubt, Objection, OneWay, StoredData, Transition, named_folder};
 
 use crate::policy::Logic;
 

@@ -87,6 +87,12 @@ impl Settings {
         self.text.lines()
     }
 
+    /// The names of the options that begin with `--`.
+    pub(super) fn long_options(&self) -> impl Iterator<Item = &str> {
+        let words = self.text.split(|c: char| c.is_whitespace() || "=\"'".contains(c));
+        words.filter_map(|word| word.strip_prefix("--"))
+    }
+
     /// The words that could be host names. Some are empty.
     pub(super) fn words(&self) -> impl Iterator<Item = &str> {
         self.lines().flat_map(|line| line.split(|c: char| !c.is_ascii_alphanumeric() && !"-._".contains(c)))

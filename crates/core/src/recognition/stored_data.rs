@@ -6,6 +6,7 @@
 mod any_program;
 mod folder;
 mod objection;
+mod options;
 mod template;
 #[cfg(test)]
 mod tests;
@@ -13,6 +14,6 @@ mod transition;
 mod version;
 
 pub(crate) use any_program::AnyProgram;
-pub(crate) use objection::{Doubt, Objection};
+pub(crate) use objection::{Doubt, Objection, OneWay};
 pub(crate) use template::{StoredData, named_folder};
 pub(crate) use transition::Transition;

@@ -28,6 +28,7 @@ use super::subject::{Subject, command_words};
 use super::workload::Workload;
 use crate::backup::steps::BACKUP;
 use crate::ledger::{self, Ledger};
+use crate::recognition::support::Release;
 
 /// Words by which a container beside the server is recognised as one that makes backups.
 const SIDECARS: [&str; 4] = ["backup", "wal-g", "pgbackrest", "barman"];
@@ -66,7 +67,14 @@ pub(super) fn places(inventory: &Inventory) -> Vec<&'static str> {
 
 /// The risk of a database for which nothing was found. Replicas leave it to their primary.
 pub(super) fn missing(subject: &Subject<'_>) -> Option<Risk> {
-    let remedy = if has_dumps(subject) && !subject.is_deployment() {
+    let release = Release::of(subject.found.database, subject.found.container);
+    let oldest = release.as_ref().and_then(|release| release.is_too_old_for(subject.found.database.engine.name));
+    let too_old = release.zip(oldest).filter(|_| has_dumps(subject)).map(|(release, oldest)| {
+        format!("The guardian cannot back up {release}, because it needs {oldest} or later. Use volume snapshots, or the tools of the database.")
+    });
+    let remedy = if let Some(remedy) = &too_old {
+        remedy
+    } else if has_dumps(subject) && !subject.is_deployment() {
         "Schedule backups with `guardian guard --backup-secret`, or with `guardian backup schedule`."
     } else {
         "Schedule volume snapshots, or backups with the tools of the database."

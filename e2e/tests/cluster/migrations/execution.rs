@@ -64,7 +64,7 @@ async fn killed_at(ns: &Namespace, command: &str, stages: &str) -> Outcome {
 }
 
 /// Waits until the pods are ready, and `rejoin` has ended in each of them. A migration refuses to begin before that.
-async fn until_at_rest(ns: &Namespace, set: &str) -> Outcome {
+pub(crate) async fn until_at_rest(ns: &Namespace, set: &str) -> Outcome {
     let settled = patiently(async || ns.settled(set).await).await?;
     let pods = settled.status.map_or(0, |status| usize::try_from(status.replicas).unwrap_or_default());
     let has_rejoined = |ledger: &guardian_core::ledger::Ledger| {

@@ -1,56 +1,39 @@
 //! Creates the new data of a migration. The old server runs once more, hidden from its clients, and writes a dump to the new volume.
 //! Then the new server creates its own files, and loads that dump. No data leaves the pods.
 
-use std::time::Duration;
-
-use guardian_core::backup::inventory::{Inventory, in_units};
+use guardian_core::backup::inventory::Inventory;
 use guardian_core::backup::{DUMP, LOAD};
 use guardian_core::copy::first_look::{FirstLook, LookingPod};
-use guardian_core::exchange::migration;
+use guardian_core::exchange::migration::{self, FirstStart};
 use guardian_core::exchange::{HiddenPod, Server, VolumeStep};
 use guardian_core::ledger::{Exchange, SideName};
 use guardian_core::policy::Policy;
 use guardian_core::quantity::counted;
 use guardian_objects::{Claim, ContainerStatus, Pod, StatefulSet, named};
 use serde_json::json;
-use tokio::time::{Instant, sleep};
 
-use super::database::Database;
 use super::plan::policy_for;
 use crate::ops::check;
+use crate::ops::exchange::database::Database;
+use crate::ops::exchange::hidden_server::HiddenServer;
 use crate::ops::exchange::templates::plain;
-use crate::ops::exchange::worker::{self, Worker};
-use crate::ops::exchange::{DOWN, Driver, Filling};
+use crate::ops::exchange::worker;
+use crate::ops::exchange::{Driver, Filling};
 use crate::ops::new::stored;
 use crate::plumbing::failure::Failure;
-use crate::plumbing::messages::{Progress, printable};
+use crate::plumbing::messages::printable;
 use crate::plumbing::new_claims::NewClaims;
 use crate::plumbing::set::Set;
-use crate::plumbing::wait::{Found, Wait};
-
-/// How often the size of the dump or of the new data is shown.
-const PROGRESS: Duration = Duration::from_secs(10);
-/// How long a server that answers may still be the temporary one of a first start.
-const FIRST_START: Duration = Duration::from_mins(3);
-/// How long the kubelet may take to report the end of a container.
-const REPORTING: Wait = Wait::within(Duration::from_mins(1)).every(Duration::from_millis(200));
+use crate::plumbing::wait::Found;
 
 /// Creates the new data from a dump.
 pub(crate) struct Dumping;
 
-/// A hidden server that accepts connections.
-struct HiddenServer<'d> {
-    worker: Worker<'d>,
-    database: Database,
-}
-
-/// A StatefulSet with the policy that has its tasks. It has no replicas, so no script looks for peers.
-async fn database(set: &Set, mut object: StatefulSet) -> Result<Database, Failure> {
+/// A StatefulSet with the policy that has its tasks.
+async fn database(set: &Set, object: &StatefulSet) -> Result<Database, Failure> {
     let live = stored::objects(&set.cluster, &set.namespace).await?;
     let approved = check::approved_policies(&set.cluster, &set.namespace).await.unwrap_or_default();
-    let policy = policy_for(&object, &Vec::from_iter(&live), &[&approved])?;
-    object.declared_replicas_mut().set(0);
-    Ok(Database { set: Set { object, ..set.clone() }, policy, is_hidden: true })
+    Ok(Database::for_migration(set.clone(), policy_for(object, &Vec::from_iter(&live), &[&approved])?))
 }
 
 /// The pods of the old and of the new hidden server. `sets` has the stored StatefulSets.
@@ -63,14 +46,8 @@ pub(super) fn hidden_pods(
     let exchange = &driver.exchange;
     let mounts = exchange.first_data_mounts(new);
     let dumping = HiddenPod::of_server(old, &exchange.id, &driver.pod_name("old")).scheduled_like(new.set.pod_spec());
-    let mut loading = HiddenPod::of_server(new, &exchange.id, &driver.pod_name(worker::NEW_SERVER));
-    if new_policy.prepares_data()
-        && let Some(hook) = &new_policy.hooks.init
-    {
-        loading = loading.creating(new.set, hook);
-    }
-    let loading = loading.without_further_claims(&mounts).on_new_data(&mounts);
-    let pods = [dumping.with_programs_for(old_policy), loading.with_programs_for(new_policy)];
+    let loading = HiddenPod::of_new_server(new, new_policy, exchange, &driver.pod_name(worker::NEW_SERVER));
+    let pods = [dumping.with_programs_for(old_policy), loading];
     pods.map(|pod| pod.with_mounts(&mounts).with_dump_claim(exchange).within(&driver.allowance(old, sets)))
 }
 
@@ -112,13 +89,16 @@ impl Filling for Dumping {
         let new_set = plain(&live.object)?;
         let old_server = templates.server(exchange, SideName::Old, 0)?;
         let new_server = Server::of(&new_set, templates.server(exchange, SideName::New, 0)?.container);
-        let (old, new) = tokio::try_join!(database(&live, old_server.set.clone()), database(&live, new_set.clone()))?;
+        let (old, new) = tokio::try_join!(database(&live, old_server.set), database(&live, &new_set))?;
+        let old = old.hidden(old_server.set.clone());
+        let new = new.hidden(new_set.clone());
         Box::pin(recreate_claims(driver, new_server, claims)).await?;
         let [old_pod, new_pod] =
             hidden_pods(driver, [old_server, new_server], [&old.policy, &new.policy], std::slice::from_ref(&live.object));
-        let original = HiddenServer::start(driver, old_pod, old, None).await?.dump(new_server).await?;
-        let first_process = exchange.rehearsed.as_ref().and_then(|rehearsed| rehearsed.first_process.as_ref());
-        let copy = HiddenServer::start(driver, new_pod, new, first_process).await?.load(&original).await?;
+        let original = HiddenServer::start(driver, old_pod, old, FirstStart::None).await?.dump(new_server).await?;
+        let first_process = exchange.rehearsed.as_ref().and_then(|rehearsed| rehearsed.first_process.as_deref());
+        let first_start = first_process.map_or(FirstStart::None, FirstStart::EndsWith);
+        let copy = HiddenServer::start(driver, new_pod, new, first_start).await?.load(&original).await?;
         let mut filled = exchange.clone();
         filled.note_identity(SideName::Old, &original);
         filled.note_identity(SideName::New, &copy);
@@ -132,7 +112,7 @@ impl Filling for Dumping {
             let why = first.why_unschedulable().map(|why| format!(". {why}")).unwrap_or_default();
             return Ok(Found::Pending(format!("the database is down until its pod has started{why}")));
         }
-        let live = Database { set: set.clone(), is_hidden: false, ..database(set, set.object.clone()).await? };
+        let live = database(set, &set.object).await?;
         let asked = async { live.inventory(&live.primary().await?, false).await };
         let inventory = match asked.await {
             Ok(inventory) => inventory,
@@ -153,35 +133,7 @@ impl Filling for Dumping {
     }
 }
 
-impl<'d> HiddenServer<'d> {
-    /// `first_process` is what the container runs once its first start has ended, if that is known.
-    async fn start(
-        driver: &'d Driver,
-        pod: HiddenPod,
-        database: Database,
-        first_process: Option<&String>,
-    ) -> Result<Self, Failure> {
-        let worker = driver.start(pod.manifest).await?;
-        let pod = worker.name();
-        let mut listens_since = None;
-        driver
-            .until(&format!("the server in {pod}"), async || {
-                worker.look().await?;
-                // Most temporary servers of a first start do not listen, so the role is asked afterwards.
-                if !database.is_listening(pod).await.unwrap_or(false) {
-                    return Ok(Found::when(false));
-                }
-                let may_be_temporary =
-                    first_process.is_some() && listens_since.get_or_insert_with(Instant::now).elapsed() < FIRST_START;
-                if may_be_temporary && database.first_process(pod).await.as_ref() != first_process {
-                    return Ok(Found::Pending("the chart's first start has not ended".to_owned()));
-                }
-                Ok(database.is_primary(pod).await.map_or_else(Found::Pending, Found::Done))
-            })
-            .await?;
-        Ok(Self { worker, database })
-    }
-
+impl HiddenServer<'_> {
     /// Writes the dump of the old server, and stops it. Returns its inventory.
     async fn dump(self, new: Server<'_>) -> Result<Inventory, Failure> {
         let driver @ Driver { cluster, namespace, exchange, .. } = self.worker.driver;
@@ -193,7 +145,7 @@ impl<'d> HiddenServer<'d> {
         }
         driver.tell("Dumping the old data, and computing its digests.");
         let file = HiddenPod::dump_file(exchange);
-        let (omissions, original) = tokio::try_join!(self.run(DUMP, &file, &file), self.inventory())?;
+        let (omissions, original) = tokio::try_join!(self.run(DUMP, &file, &file), self.inventory(true))?;
         migration::require_accepted(&omissions, &exchange.accepted)?;
         if exchange.is_data_of(SideName::Old, &original) == Some(false) {
             return Err("the hidden old server has other data than the one that was rehearsed".into());
@@ -214,7 +166,7 @@ impl<'d> HiddenServer<'d> {
         driver.tell("Comparing the new data with the old.");
         let remove_dump =
             async { if exchange.dump_claim.is_some() { Ok(()) } else { self.database.remove(self.worker.name(), file).await } };
-        let (copy, removed) = tokio::join!(self.inventory(), remove_dump);
+        let (copy, removed) = tokio::join!(self.inventory(true), remove_dump);
         let copy = copy?;
         removed?;
         driver.tell(&format!("{} are equal.", counted(exchange.require_equal(original, &copy)?, "digest")));
@@ -228,44 +180,9 @@ impl<'d> HiddenServer<'d> {
         Ok(copy)
     }
 
-    /// Fails unless the server has shut down cleanly. A server that is killed loses its unlogged tables, although they were compared.
-    async fn shut_down(&self, inventory: &Inventory) -> Result<(), Failure> {
-        let pod = self.worker.name();
-        if let Err(error) = self.database.shut_down(pod, inventory).await
-            && !REPORTING.is_met(async || self.worker.has_succeeded(self.database.container()).await).await?
-        {
-            return Err(format!("the server in {pod} has not shut down cleanly: {error}").into());
-        }
-        self.worker.stop().await?;
-        self.worker.driver.remove_workers().await
-    }
-
     /// Runs `dump` into a file, or `load` from it, and shows how the path `watched` grows. Returns the warnings of the task.
     async fn run(&self, name: &'static str, file: &str, watched: &str) -> Result<Vec<String>, Failure> {
-        let (pod, mut progress) = (self.worker.name(), Progress::start());
-        let task = self.database.task(name, pod)?.with_file(file);
-        let watch = async {
-            loop {
-                sleep(PROGRESS).await;
-                if let Some(bytes) = self.database.size(pod, watched).await {
-                    progress.say(&format!("{DOWN}`{name}` has written {}.", in_units(bytes)));
-                }
-            }
-        };
-        let ended = tokio::select! {
-            ended = task.read() => ended,
-            never = watch => never,
-        };
-        match ended {
-            Ok((_, warnings)) => Ok(warnings),
-            Err(error) => Err(self.worker.explain_exec(&format!("`{name}`"), &error).await),
-        }
-    }
-
-    async fn inventory(&self) -> Result<Inventory, Failure> {
-        match self.database.inventory(self.worker.name(), true).await {
-            Err(error) => Err(self.worker.explain(error).await),
-            read => read,
-        }
+        let task = self.database.task(name, self.worker.name())?.with_file(file);
+        Ok(self.watch(name, watched, task.read()).await?.1)
     }
 }

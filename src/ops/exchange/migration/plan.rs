@@ -10,10 +10,10 @@ use guardian_core::exchange::{migration, recreation_steps};
 use guardian_core::policy::{self, Policy};
 use guardian_objects::{ConfigMap, Object, Secret, StatefulSet, named, of_kind};
 
-use super::database::{Database, require_task};
 use super::{Change, Migration};
 use crate::ops::check;
 use crate::ops::exchange::begin::container;
+use crate::ops::exchange::database::{Database, require_task};
 use crate::ops::exchange::preflight;
 use crate::ops::new::stored;
 use crate::plumbing::copy;
@@ -50,7 +50,8 @@ impl Plan {
     pub(super) async fn of(set: Set, options: &Migration<'_>, namespace: &str) -> Result<Self, Failure> {
         let live = stored::objects(&set.cluster, &set.namespace).await?;
         let approved = check::approved_policies(&set.cluster, &set.namespace).await.unwrap_or_default();
-        let old = Database { policy: policy_for(&set.object, &Vec::from_iter(&live), &[&approved])?, set, is_hidden: false };
+        let old_policy = policy_for(&set.object, &Vec::from_iter(&live), &[&approved])?;
+        let old = Database::for_migration(set, old_policy);
         require_task(&old.policy, DUMP)?;
         // If the tasks cannot run in the original, that shows before a copy is started.
         let inventory = old.inventory(&old.require_primary().await?, false).await?;

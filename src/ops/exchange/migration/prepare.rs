@@ -19,6 +19,7 @@ use super::{Change, Migration};
 use crate::ops::exchange::begin::{self, Member, container};
 use crate::ops::exchange::templates::{Templates, plain};
 use crate::ops::exchange::{Driver, deadline};
+use crate::ops::new::stored;
 use crate::plumbing::copy::storage_classes;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::new_claims::NewClaims;
@@ -119,6 +120,7 @@ impl Prepared {
     pub(crate) async fn begin(self, report: &Report, choices: VolumeChoices<'_>, within: Duration) -> Result<Driver, Failure> {
         let Set { cluster, namespace, .. } = &self.set;
         exchange::refuse_doubted(&self.set.ledger().await?.state, namespace, self.set.name())?;
+        self.refuse_files_at_top(report).await?;
         let mut driver = Driver::new(cluster, namespace, self.old_side.clone()).await?;
         let of_old = driver.look_at_running_pods().await?;
         driver.exchange = Exchange {
@@ -146,6 +148,15 @@ impl Prepared {
             drop(driver.remove_templates().await);
         }
         begun
+    }
+
+    /// Fails if the new server cannot live with the old files in its data directory.
+    async fn refuse_files_at_top(&self, report: &Report) -> Result<(), Failure> {
+        let Some(new) = self.templates.new.first().filter(|_| report.room.is_data_directory) else { return Ok(()) };
+        let live = stored::objects(&self.set.cluster, &self.set.namespace).await?;
+        let around = Vec::from_iter(self.release.iter().flatten().chain(&live));
+        let remedy = "Give the new server a folder within the volume, with PGDATA or --datadir";
+        Ok(exchange::refuse_files_at_top(new, &around).map_err(|why| format!("{why}. {remedy}"))?)
     }
 
     /// Checks the room, the owners and the modes, and then the namespace. Returns a PVC for the dump, if that needs one of its own.

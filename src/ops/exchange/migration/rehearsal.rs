@@ -11,9 +11,9 @@ use tokio::io::{self, duplex};
 use tokio::time::Instant;
 use tokio_util::io::InspectReader;
 
-use super::database::{Database, Task};
 use super::{Migration, start};
 use crate::ops::check::{self, Check, State};
+use crate::ops::exchange::database::{Database, Task};
 use crate::plumbing::exec::ExecError;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::{Progress, printable};

@@ -7,7 +7,7 @@ use guardian_core::exchange::pulling_pod;
 use guardian_objects::Pod;
 use kube::api::LogParams;
 
-use super::database::Database;
+use crate::ops::exchange::database::Database;
 use crate::plumbing::cluster::call;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::{Excerpt, printable};

@@ -7,7 +7,7 @@ use guardian_objects::{Container, PodTemplate};
 use crate::admission::facts::Revision;
 use crate::ledger::Server;
 use crate::policy::Policy;
-use crate::recognition::{AnyProgram, Doubt, Objection, StoredData, Transition};
+use crate::recognition::{AnyProgram, Doubt, Objection, OneWay, StoredData, Transition};
 
 /// The stored template and the new one.
 pub(super) struct Templates<'t> {
@@ -52,6 +52,13 @@ impl<'t> Templates<'t> {
     /// Whether the templates alone show that they cannot share their data.
     pub(super) fn conflict(&self) -> bool {
         self.database.as_ref().is_some_and(|(before, after)| Transition::of(before, after, None).objection().is_some())
+    }
+
+    /// Whether the new template upgrades the data for good. `answer` is what `inspect` has printed.
+    pub(super) fn one_way(&self, answer: Option<&Server>) -> Option<OneWay> {
+        let (before, after) = self.database.as_ref()?;
+        let transition = Transition::of(before, after, answer);
+        transition.one_way().filter(|_| transition.objection().is_none())
     }
 
     /// The first objection, or else the first doubt.

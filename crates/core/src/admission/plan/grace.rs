@@ -44,7 +44,9 @@ pub(super) fn change<'a>(cx: &Context<'a>, installed: &Installed, draft: &mut Dr
         // Whether the value allows for both the hook and a command of the user's own is unknown. It does not if that has less time than the hook. A value
         // that is as high as the warning says gives it as much, so there is no further warning.
         let least = if command == 0 { known } else { known.saturating_mul(2) }.min(MAX_GRACE.as_secs());
-        if least > current {
+        // A single pod has no successor to wait for.
+        let can_take_long = cx.policy.hooks.pre_stop.is_some() || cx.set.replicas() > 1;
+        if least > current && can_take_long {
             let enough = least.max(needed);
             draft.warn(format!("{GRACE} keeps your value {current}: raise it, or a slow hook is killed, because stopping the pod may take {enough} s"));
         }

@@ -163,3 +163,26 @@ fn a_cache_may_start_empty_but_gets_no_server_that_cannot_start() {
         |new| verdict("17/a!*", new, &json!({}), |known| known.policies = facts(Some(&policy("cache: true"))).policies);
     assert_eq!((of_cache("17/b").decision, of_cache("18/a").reason), (Decision::Allowed, Reason::DataCannotFollow));
 }
+
+#[test]
+fn an_upgrade_without_a_way_back_is_admitted_with_the_last_backup() {
+    let (body, _) = request("10.11/a!*", "11.8/a", &json!({}));
+    let body = body.to_string().replace("postgres:", "mariadb:").replace("PGDATA", "TZ");
+    let warnings = |last_good| {
+        let mut ledger = State::new("own");
+        ledger.content.last_good = last_good;
+        let namespaces = BTreeMap::from([("redis".to_owned(), StoredObject::default())]);
+        let facts = ClusterFacts { namespaces, ledger: Some(Arc::new(ledger)), ..facts(Some(&policy(""))) };
+        let verdict = validate(&Review::parse(&body).unwrap(), &facts, NOW);
+        assert_eq!(verdict.reason, Reason::NothingToGuard);
+        verdict.warnings.concat()
+    };
+    let said = warnings(Some(crate::ledger::GoodBackup { id: "0844676b".to_owned(), time: NOW }));
+    assert!(
+        said.contains(
+            "no way back: MariaDB 10.11 cannot open the data once MariaDB 11.8 has started. The last backup is 0844676b"
+        ),
+        "{said}"
+    );
+    assert!(warnings(None).ends_with("knows no backup"));
+}

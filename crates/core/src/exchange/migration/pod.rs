@@ -1,5 +1,7 @@
 //! Whether a pod of the copy has started, and where it has its volumes.
 
+use std::time::Duration;
+
 use guardian_objects::{Container, Pod};
 
 use crate::exchange::volumes::{DataMount, path_within};
@@ -20,6 +22,41 @@ pub enum StartFailure {
     NotCreated(String),
     /// A container keeps crashing. The second text is its name.
     Crashes(String, String),
+}
+
+/// How to tell that a chart's first start has ended. Its script has replaced itself by the server then, and its temporary server has stopped.
+#[derive(Clone, Copy, Debug)]
+pub enum FirstStart<'a> {
+    /// The server starts on existing files.
+    None,
+    /// A rehearsal has shown the name of the container's first process afterwards.
+    EndsWith(&'a str),
+    /// It has ended when that process is no shell. A script may also keep running beside its server.
+    Unknown,
+}
+
+impl FirstStart<'_> {
+    /// How long a server that answers may still be the temporary one.
+    #[must_use]
+    pub const fn patience(self) -> Duration {
+        match self {
+            Self::None => Duration::ZERO,
+            Self::EndsWith(_) => Duration::from_mins(3),
+            Self::Unknown => Duration::from_mins(1),
+        }
+    }
+
+    /// Whether it has ended if the container's first process has this name.
+    #[must_use]
+    pub fn has_ended_with(self, process: &str) -> bool {
+        match self {
+            Self::None => true,
+            Self::EndsWith(expected) => process == expected,
+            Self::Unknown => {
+                !["sh", "ash", "bash", "dash"].contains(&process) && !process.contains("entry") && !process.contains(".sh")
+            }
+        }
+    }
 }
 
 /// Finds a failure that further waiting would not end.

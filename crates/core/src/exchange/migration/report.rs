@@ -65,7 +65,7 @@ pub struct Room {
     pub new_data: Option<u64>,
     /// What is still free on the volumes of the old primary.
     pub free: Option<u64>,
-    /// Whether the new server keeps its files at the top of a volume, where no other files can be kept.
+    /// Whether the new server keeps its files at the top of a volume.
     pub is_data_directory: bool,
 }
 
@@ -170,11 +170,6 @@ impl Report {
     pub fn require_fit_to_execute(&self, accepts_omissions: bool) -> Result<(), &'static str> {
         if self.equal.is_none() {
             Err("the policy's inventory computes no digests, so the migration could not show that all data has arrived")
-        } else if self.room.is_data_directory {
-            Err(
-                "the new server would keep its files at the top of its volume, where the old files cannot be kept beside them. Give it a folder \
-                 within the volume, for example with PGDATA",
-            )
         } else if !self.omissions.is_empty() && !accepts_omissions {
             Err("the dump cannot carry everything. Remove what the report names, or accept its loss with --accept-omissions")
         } else {

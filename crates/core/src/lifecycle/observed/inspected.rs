@@ -12,6 +12,9 @@ const UNNAMED: &str = "unnamed";
 const LONGEST: usize = 800;
 /// The most findings, settings or limits of one answer that are kept.
 const MOST: usize = 8;
+/// The limits for the names of the options in configuration files.
+const MOST_OPTIONS: usize = 300;
+const LONGEST_OPTION: usize = 64;
 /// A rule's name becomes the label of a metric.
 const LONGEST_RULE: usize = 40;
 
@@ -84,6 +87,10 @@ impl Inspected {
             return;
         }
         let Some((key, value)) = line.split_once(": ") else { return };
+        if key == "options" {
+            let names = value.split_whitespace().filter(|name| name.len() <= LONGEST_OPTION).map(kept);
+            self.server.options = names.take(MOST_OPTIONS).collect();
+        }
         let (server, value) = (&mut self.server, kept(value));
         let limit = value.split_once(' ').map(|(release, why)| Limit { release: release.to_owned(), why: why.to_owned() });
         match key {

@@ -5,6 +5,7 @@
 
 use jiff::SignedDuration;
 
+use crate::exchange::crash_loop::advice_to_set_aside;
 use crate::ledger::{Episode, Record, Replacement, State, Verdict};
 use crate::lifecycle::driver::change::Change;
 use crate::lifecycle::driver::scenario::{OpenEpisode, Scenario};
@@ -23,14 +24,35 @@ pub(crate) const SCENARIO: Scenario = Scenario { begin, ..Scenario::of(NAME) };
 /// A request for which no PVC has been deleted after this time is cancelled.
 const ABANDONED: SignedDuration = SignedDuration::from_mins(5);
 
-/// Checks that the database can do without the data of this member, and returns the other members that are in sync.
+const WITHOUT_PRIMARY: &str =
+    "it is a replica, and no other StatefulSet has a ready primary with sound data, so it may have the newest data";
+
+/// A ready pod in another StatefulSet of the same database.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OtherMember {
+    /// The name of its StatefulSet.
+    pub set: String,
+    /// Its name.
+    pub pod: String,
+    /// Whether it has the role of the primary, and its data is not in doubt.
+    pub is_primary: bool,
+}
+
+/// Checks that the database can do without the data of this member, and returns the other pods of its StatefulSet that are in sync.
 ///
 /// # Errors
 /// The reason why the volumes must not be deleted now.
-pub fn check<'o>(observed: &'o Observed, policy: &Policy, ledger: &State, ordinal: u32) -> Result<Vec<&'o Pod>, String> {
+pub fn check<'o>(
+    observed: &'o Observed,
+    policy: &Policy,
+    ledger: &State,
+    ordinal: u32,
+    others: &[OtherMember],
+) -> Result<Vec<&'o Pod>, String> {
     let view = View::timeless(observed, Some(policy), ledger);
-    if observed.set.ordinals.len() < 2 {
-        return Err("it has the only copy of the data. Restore a backup instead".to_owned());
+    let has_primary_elsewhere = others.iter().any(|other| other.is_primary) && ledger.holders.is_empty();
+    if observed.set.ordinals.len() < 2 && !has_primary_elsewhere {
+        return Err(why_indispensable(observed, ledger, others));
     }
     if policy.hooks.join.is_none() && policy.hooks.rejoin.is_none() {
         return Err(format!(
@@ -44,6 +66,12 @@ pub fn check<'o>(observed: &'o Observed, policy: &Policy, ledger: &State, ordina
     let in_sync = observed.staying().filter(|(other, pod)| *other != ordinal && is_in_sync(&view, *other, pod));
     let in_sync: Vec<&Pod> = in_sync.map(|(_, pod)| pod).collect();
     check_primary(&view, policy, ordinal, &in_sync)?;
+    if has_primary_elsewhere {
+        return Ok(in_sync);
+    }
+    if ledger.data.has_only_replicas && !others.is_empty() {
+        return Err(WITHOUT_PRIMARY.to_owned());
+    }
     // Unlike a restarted member, an empty one cannot vote. Of two members that elect their leader themselves, neither is dispensable.
     let elects = policy.protect.quorum == Some(Quorum::Majority) && policy.hooks.failover.is_none();
     let required = quorum(Some(policy), observed).max(if elects { 2 } else { 1 });
@@ -51,6 +79,20 @@ pub fn check<'o>(observed: &'o Observed, policy: &Policy, ledger: &State, ordina
         return Err(format!("too few other members are ready and in sync: {} of the {required} required", in_sync.len()));
     }
     Ok(in_sync)
+}
+
+/// Why the only pod of a StatefulSet has to keep its volumes.
+fn why_indispensable(observed: &Observed, ledger: &State, others: &[OtherMember]) -> String {
+    let Observed { namespace, set, .. } = observed;
+    match others.first() {
+        _ if ledger.data.has_only_replicas => WITHOUT_PRIMARY.to_owned(),
+        Some(OtherMember { set: other, pod, .. }) => format!(
+            "it is the primary, which would start empty. Its replica {pod} has the data: run `guardian backup create -n {namespace} {other} \
+             --pod {pod}`, and then `guardian restore dump -n {namespace} {} --of {namespace}/{other} --backup ID --set-aside --accept-loss`",
+            set.name
+        ),
+        None => format!("it has the only copy of the data. {}", advice_to_set_aside(namespace, &set.name, "latest")),
+    }
 }
 
 fn other_operation(view: &View<'_>, ordinal: u32) -> Option<String> {

@@ -134,7 +134,11 @@ fn elsewhere(view: &View<'_>, ordinal: u32) -> Vec<String> {
     let replicas: Vec<String> = replicas.chain(sets).take(3).collect();
     let of_replicas = (!replicas.is_empty())
         .then(|| format!("A replica may still have the data, unless it has copied the new primary: {}.", replicas.join(", ")));
-    of_template.into_iter().chain(of_replicas).collect()
+    let can_dump = view.policy.is_some_and(|policy| policy.tasks.contains_key(crate::backup::DUMP));
+    let rescue = (can_dump && !replicas.is_empty()).then(|| {
+        "To keep its data, dump it with `guardian backup create --pod`, and restore that backup with `--set-aside --accept-loss`.".to_owned()
+    });
+    of_template.into_iter().chain(of_replicas).chain(rescue).collect()
 }
 
 fn is_replica(role: &str) -> bool {

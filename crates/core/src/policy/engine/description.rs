@@ -156,6 +156,8 @@ pub struct Releases {
     pub any_format_with: Vec<String>,
     /// The changes of the version about which only the database can tell.
     pub caveats: Vec<Caveat>,
+    /// The options with which a release no longer starts.
+    pub removed_options: Vec<RemovedOptions>,
     /// The C library of the tags without `alpine`, if the indexes depend on it.
     pub libc: Option<String>,
     /// The folders in a registry whose images are known to have that library, besides the official images.
@@ -176,6 +178,16 @@ pub struct DefaultFolder {
     pub is_working_directory: bool,
     /// The path of the volume that the image declares for it.
     pub declared_volume: Option<String>,
+}
+
+/// The options that a release has removed.
+#[derive(Debug, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct RemovedOptions {
+    /// The first release that rejects them.
+    pub release: String,
+    /// Their names with `_`, separated by spaces.
+    pub names: String,
 }
 
 /// A format of a server's files.

@@ -20,6 +20,16 @@ pub(crate) enum Objection {
     #[error("the database has reported that its data is not ready for {to}. {why}. The guardian notices that within a minute")]
     Unready { to: String, why: String },
     #[error(
+        "{to} would upgrade the files, and then not start, because {release} has removed the option --{option}. The old version could not \
+         start either. Remove that argument, also in the same change"
+    )]
+    Argument { to: String, option: String, release: &'static str },
+    #[error(
+        "{to} would upgrade the files, and then not start, because {release} has removed the option {option}, which a configuration file of \
+         the running server has. First remove it there. The guardian notices that within a minute after the pod has the new file"
+    )]
+    OptionInFile { to: String, option: String, release: &'static str },
+    #[error(
         "the new image sorts text with {to} instead of {from}, so the indexes on text would miss rows, and admit duplicates. Keep an image \
          with {from}, or move the data with `guardian migrate`, which builds the indexes anew"
     )]
@@ -69,6 +79,14 @@ pub(crate) enum Doubt {
     Unasked(&'static str),
 }
 
+/// An upgrade after which the old version cannot open the data any more.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error("there is no way back: {from} cannot open the data once {to} has started")]
+pub(crate) struct OneWay {
+    pub(super) from: String,
+    pub(super) to: String,
+}
+
 impl Objection {
     /// Whether the server would start without its data. With the other objections, it does not start, or gives wrong answers.
     pub(crate) const fn empties(&self) -> bool {
@@ -82,6 +100,6 @@ impl Objection {
 
     /// Whether it rests on the answer of the database, which an earlier template cannot overrule.
     pub(crate) const fn is_answer(&self) -> bool {
-        matches!(self, Self::Unready { .. } | Self::Switch { .. })
+        matches!(self, Self::Unready { .. } | Self::Switch { .. } | Self::OptionInFile { .. })
     }
 }

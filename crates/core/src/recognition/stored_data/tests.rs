@@ -346,3 +346,38 @@ fn a_mount_above_the_volume_of_any_known_image_is_refused() {
         expect(&old, &new, "", "hides the PVC");
     }
 }
+
+#[test]
+fn an_option_that_the_new_mysql_has_removed_is_refused() {
+    let with = |image: &str, arguments: &str| template(image, &format!("args: [--datadir=/srv, {arguments}]"));
+    let old = with("mysql:8.0.40", "--default-authentication-plugin=x");
+    for (arguments, options, expected) in [
+        ("--default-authentication-plugin=x", "", "8.4 has removed the option --default-authentication-plugin."),
+        ("--skip-ssl", "", "the option --skip-ssl"),
+        ("--loose-default-authentication-plugin=x", "loose-expire_logs_days", ""),
+        ("--ssl-ca=/ca.pem, --mysql-native-password=ON", "max_connections query_cache_size", ""),
+        ("", "max_connections expire-logs-days", "expire-logs-days, which a configuration file"),
+    ] {
+        expect(&old, &with("mysql:8.4.3", arguments), &format!("version: MySQL 8.0.40\noptions: {options}"), expected);
+    }
+    let native = "--mysql-native-password=ON";
+    expect(&with("mysql:8.4", native), &with("mysql:9.7", native), "version: MySQL 8.4.2", "9.0 has removed");
+    expect(&with("mysql:8.4.2", native), &with("mysql:8.4.3", native), "version: MySQL 8.4.2", "");
+    expect(&with("mariadb:10.11", "--skip-ssl"), &with("mariadb:11.8", "--skip-ssl"), "version: MariaDB 10.11.6", "");
+}
+
+#[test]
+fn an_upgrade_is_one_way_if_its_rollback_would_be_refused() {
+    for (old, new, is_one_way) in [
+        ("mariadb:10.11", "mariadb:11.8", true),
+        ("mysql:8.0.40", "mysql:8.4", true),
+        ("redis:7.2", "redis:7.4", true),
+        ("mariadb:11.8.2", "mariadb:11.8.3", false),
+        ("mysql:8", "mysql:8.4.3", false),
+        ("mongo:6.0", "mongo:7.0", false),
+    ] {
+        let [old, new] = [old, new].map(|image| template(image, ""));
+        let [before, after] = [&old, &new].map(|template| StoredData::of(template).unwrap());
+        assert_eq!(Transition::of(&before, &after, None).one_way().is_some(), is_one_way, "{}", before.container.image());
+    }
+}

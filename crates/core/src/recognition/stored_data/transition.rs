@@ -3,7 +3,8 @@
 use std::path::Path;
 
 use super::folder::Folder;
-use super::objection::{Doubt, Objection};
+use super::objection::{Doubt, Objection, OneWay};
+use super::options;
 use super::template::{MUSL, StoredData};
 use super::version::Version;
 use crate::ledger::{Limit, Server};
@@ -43,7 +44,7 @@ impl<'a> Transition<'a> {
 
     /// Why the new template cannot go on with the data.
     pub(crate) fn objection(&self) -> Option<Objection> {
-        let of_image = || self.of_version().or_else(|| self.of_limits()).or_else(|| self.of_libc());
+        let of_image = || self.of_version().or_else(|| self.of_limits()).or_else(|| self.of_options()).or_else(|| self.of_libc());
         self.folders.0.has_data().then(of_image).flatten().or_else(|| self.of_place())
     }
 
@@ -59,6 +60,19 @@ impl<'a> Transition<'a> {
         let of_image = || self.changes_image().then(of_image).flatten();
         let of_place = || self.folders.0.doubt_about(&self.folders.1).or_else(|| self.doubt_about_switch());
         self.folders.0.has_data().then(|| of_image().or_else(of_place)).flatten()
+    }
+
+    /// Whether this is an upgrade whose rollback would be refused.
+    pub(crate) fn one_way(&self) -> Option<OneWay> {
+        let (from, to) = self.versions().filter(|_| self.folders.0.has_data())?;
+        let before = from.as_pulled_after(from);
+        let is_refused = !to.has_series_of(&before) && to.objection_to(&before).is_some();
+        is_refused.then(|| OneWay { from: from.to_string(), to: to.to_string() })
+    }
+
+    fn of_options(&self) -> Option<Objection> {
+        let (from, to) = self.versions()?;
+        options::removed(self.new, self.answer, from, to)
     }
 
     fn changes_image(&self) -> bool {

@@ -21,7 +21,7 @@ fn pod(example: &mut Example, ordinal: u32) -> &mut Pod {
 }
 
 fn checked(example: &Example, ordinal: u32) -> Result<usize, String> {
-    check(&example.observed, example.policy.as_ref().unwrap(), &example.ledger.state, ordinal).map(|in_sync| in_sync.len())
+    check(&example.observed, example.policy.as_ref().unwrap(), &example.ledger.state, ordinal, &[]).map(|in_sync| in_sync.len())
 }
 
 /// A user has asked to replace the two volumes of pod 2.
@@ -107,4 +107,21 @@ fn a_pod_that_is_down_may_be_the_only_copy_of_a_shard() {
     assert!(checked(&shards, 3).unwrap_err().contains("only copy of a shard"));
     shards.observed.pods.remove(&3);
     assert!(checked(&shards, 3).unwrap_err().contains("only copy of a shard"));
+}
+
+#[test]
+fn the_other_stateful_sets_of_the_database_count() {
+    let other = |is_primary| [OtherMember { set: "other".into(), pod: "other-0".into(), is_primary }];
+    let beside = |example: &Example, others: &[OtherMember]| {
+        check(&example.observed, example.policy.as_ref().unwrap(), &example.ledger.state, 0, others).map(drop)
+    };
+    assert!(beside(&example(1), &other(false)).unwrap_err().contains("other --pod other-0"));
+    for replicas in [1, 2] {
+        let mut only_replicas = example(replicas);
+        pod(&mut only_replicas, 0).role = Some("replica".into());
+        only_replicas.ledger.state.holders.clear();
+        only_replicas.ledger.state.data.has_only_replicas = true;
+        assert_eq!(beside(&only_replicas, &other(true)), Ok(()));
+        assert_eq!(beside(&only_replicas, &other(false)), Err(WITHOUT_PRIMARY.to_owned()));
+    }
 }

@@ -8,11 +8,12 @@ use guardian_core::backup::inventory::{DIGESTS_VARIABLE, Inventory, PROPERTIES_V
 use guardian_core::backup::loading::{DATABASE_VARIABLE, REPLACE_VARIABLE};
 use guardian_core::backup::{INVENTORY, LOAD};
 use guardian_core::exchange::migration::{FILE_VARIABLE, HIDDEN_VARIABLE, MIGRATION_VARIABLE};
-use guardian_core::exchange::{DiskUsage, VolumeStep, migration};
+use guardian_core::exchange::{DiskUsage, Kind, VolumeStep, migration};
 use guardian_core::ledger::{Exchange, SideName};
 use guardian_core::names;
 use guardian_core::policy::{Hook, Policy, Program};
-use guardian_objects::Pod;
+use guardian_core::recognition::recognise;
+use guardian_objects::{Pod, StatefulSet};
 use tokio::io::{AsyncRead, AsyncWrite};
 
 use crate::ops::exchange::begin::container;
@@ -33,6 +34,8 @@ pub(super) struct Database {
     pub(super) policy: Policy,
     /// Whether its server runs alone in a hidden pod.
     pub(super) is_hidden: bool,
+    /// Whether its tasks run for a migration, or for a restore.
+    pub(super) kind: Kind,
 }
 
 /// A task of the policy, ready to run in one pod.
@@ -50,6 +53,21 @@ pub(super) fn require_task(policy: &Policy, name: &str) -> Result<Hook, Failure>
 }
 
 impl Database {
+    pub(super) const fn for_migration(set: Set, policy: Policy) -> Self {
+        Self { set, policy, is_hidden: false, kind: Kind::Migration }
+    }
+
+    pub(super) fn for_restore(set: Set, policy: &Policy) -> Self {
+        Self { set, policy: policy.clone(), is_hidden: false, kind: Kind::Restore }
+    }
+
+    /// The server of this StatefulSet in a hidden pod. It has no replicas, so no script looks for peers.
+    pub(super) fn hidden(mut self, object: StatefulSet) -> Self {
+        self.set.object = object;
+        self.set.object.declared_replicas_mut().set(0);
+        Self { is_hidden: true, ..self }
+    }
+
     pub(super) fn container(&self) -> &str {
         container(&self.set.object, &self.policy)
     }
@@ -98,7 +116,7 @@ impl Database {
             (DATABASE_VARIABLE, ""),
             (REPLACE_VARIABLE, replaces),
             (PROPERTIES_VARIABLE, "true"),
-            (MIGRATION_VARIABLE, "true"),
+            (MIGRATION_VARIABLE, if self.kind == Kind::Migration { "true" } else { "" }),
             (HIDDEN_VARIABLE, if self.is_hidden { "true" } else { "" }),
         ];
         hook.env.extend(variables.map(|(name, value)| (name.to_owned(), value.to_owned())));
@@ -135,7 +153,9 @@ impl Database {
 
     /// Asks the server to shut down, and succeeds once it has. The command is cut off if the container ends with the server.
     pub(super) async fn shut_down(&self, pod: &str, inventory: &Inventory) -> Result<(), ExecError> {
-        let arguments = inventory.survey.process.clone().map(|(signal, file)| vec![signal, file]).unwrap_or_default();
+        let (signal, pid_file) = inventory.survey.process.clone().unwrap_or_default();
+        let servers = recognise(&self.set.object, &[]).map(|found| found.database.description.signs.servers.clone());
+        let arguments = [vec![signal, pid_file], servers.unwrap_or_default()].concat();
         self.shell(pod, include_str!("shut-down.sh"), arguments, SHUTDOWN).await.map(drop)
     }
 
@@ -156,6 +176,12 @@ impl Database {
     pub(super) async fn size(&self, pod: &str, path: &str) -> Option<u64> {
         let output = self.shell(pod, r#"du -sk "$1" 2> /dev/null; true"#, vec![path.to_owned()], QUESTION).await.ok()?;
         output.split_whitespace().next()?.parse::<u64>().ok().map(|kib| kib.saturating_mul(1024))
+    }
+
+    /// The bytes that the server can still write on the volume with this path.
+    pub(super) async fn free_bytes(&self, pod: &str, path: &str) -> Option<u64> {
+        let output = self.shell(pod, r#"df -Pk "$1""#, vec![path.to_owned()], QUESTION).await.ok()?;
+        output.lines().last()?.split_whitespace().nth(3)?.parse::<u64>().ok().map(|kib| kib.saturating_mul(1024))
     }
 
     pub(super) async fn pod(&self, name: &str) -> Result<Pod, Failure> {

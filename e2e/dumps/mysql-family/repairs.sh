@@ -1,0 +1,81 @@
+# shellcheck shell=bash disable=SC2016,SC2034,SC2154 # run.sh and pods.sh share variables with this file.
+# The checks of a dump's position in the binary log, of the tasks purge-binary-logs and copy-source, and of the options that inspect reports.
+
+purge_in() { run_basic "$1" purge.sh tasks.purge-binary-logs; }
+copy_source_in() { run_basic "$1" copy-source.sh tasks.copy-source; }
+log_position_of() { sql "$1" -e 'show binary log status' 2> /dev/null || sql "$1" -e 'show master status'; }
+rows_of() { sql "$1" -e 'select count(*), sum(crc32(item)) from shop.orders'; }
+has_rows_of() { [ "$(rows_of "$1")" = "$(rows_of "$2")" ]; }
+has_gap() { sql "$1" -e 'show replica status' | grep -q 1236; }
+
+# link REPLICA SOURCE USES_GTIDS stores the login, as charts do.
+link() {
+  if [ "$product" = mariadb ]; then
+    sql "$1" -e "change master to master_host = '127.0.0.1', master_port = ${port_of[$2]}, master_user = 'root', master_password = 'new-secret',
+      master_use_gtid = $([ "$3" = 1 ] && echo slave_pos || echo no)"
+  else
+    sql "$1" -e "change replication source to source_host = '127.0.0.1', source_port = ${port_of[$2]}, source_user = 'root',
+      source_password = 'new-secret', source_ssl = 1, source_auto_position = $3"
+  fi
+  sql "$1" -e 'start replica'
+}
+
+check_position() {
+  local file offset
+  install leader new-secret
+  sql leader -e "insert into shop.orders (item) values ('first')"
+  read -r file offset _ < <(log_position_of leader)
+  task leader dump > positioned
+  grep -qE "^-- .*$file.*[= ]$offset\\b" positioned || die "the dump should have the position $file $offset: $(grep -ai -e position -e master positioned)"
+  with GUARDIAN_REPLACE=true -- task leader load < positioned
+  expect leader 'select item from shop.orders' first
+}
+
+check_copy_source() {
+  local uses_gtids
+  install follower new-secret --read-only
+  for uses_gtids in 0 1; do
+    link follower leader $uses_gtids
+    if [ $uses_gtids = 0 ]; then eventually has_rows_of follower leader; fi
+    sql follower -e 'stop replica'
+    sql leader shop -e "insert into orders (item) values ('missed'); create user late$uses_gtids; grant select on orders to late$uses_gtids;
+      create event tick$uses_gtids on schedule every 1 day starts now() + interval 1 day do insert into orders (item) values ('tick')"
+    eventually eval 'purge_in leader | grep "left: 1\."'
+    sql follower -e 'start replica'
+    eventually has_gap follower
+    inspect_in follower > /dev/null
+    prints 'copy-source --pod follower' later inspect_in follower
+
+    sql follower -e 'set sql_log_bin = 0; create table shop.only_here (n int)'
+    refuses_with 'has these tables: `shop`.`only_here`' copy_source_in follower
+    sql follower -e 'set sql_log_bin = 0; drop table shop.only_here'
+    prints 'replicates again' copy_source_in follower
+    sql leader -e "insert into shop.orders (item) values ('afterwards'); revoke select on shop.orders from late$uses_gtids"
+    eventually has_rows_of follower leader
+    expect follower "select count(*), sum(status = 'ENABLED') from information_schema.events" "$((uses_gtids + 1))"$'\t0'
+    expect follower 'select @@event_scheduler' ON
+    task follower dump > positioned
+    grep -q '^-- Position in the binary log of the primary: file log\.' positioned
+    sql follower -e 'stop replica'
+  done
+
+  sql leader -e 'reset binary logs and gtids' 2> /dev/null || sql leader -e 'reset master'
+  # MariaDB notices the loss only at its first new transaction.
+  sql leader -e 'create database anew'
+  sql follower -e 'start replica'
+  eventually has_gap follower
+  prints 'may have newer rows' later inspect_in follower
+  refuses_with 'may have the only copy' copy_source_in follower
+  stop_pod follower
+}
+
+check_options() {
+  if [ "$product" = mysql ]; then
+    printf '[client]\nssl\n[mysqld]\n# old\nskip-host-cache\n!includedir /data/conf\n' | put_file leader /data/my.cnf
+    in_pod leader mkdir /data/conf
+    printf '[mysqld]\n  expire_logs_days=3\nloose-old = 1' | put_file leader /data/conf/own.cnf
+    serve leader sh -c 'sleep 60; :' --defaults-extra-file=/data/my.cnf
+    eventually eval "inspect_in leader | grep -x 'options: skip-host-cache expire_logs_days loose-old'"
+  fi
+  stop_pod leader
+}

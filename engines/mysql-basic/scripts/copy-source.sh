@@ -1,0 +1,141 @@
+#!/bin/sh
+# The task copy-source. It replaces the databases of a replica by a dump of its source, and lets it follow from that position on.
+# The accounts that it lacks are created. It can be repeated after a failure.
+# shellcheck disable=SC2016,SC2154 # The backquotes are SQL, and the included files set the variables.
+set -eu
+export LC_ALL=C
+. ./client.sh
+
+. ./replication.sh
+
+. ../../shared/backup.sh
+
+. ./catalogue.sh
+
+. ./accounts.sh
+
+. ./gap.sh
+
+# While `source_host` is set, the functions of the dump ask the source.
+on_socket() {
+  client_program=$1
+  shift
+  if [ "$program" = mariadb ]; then set -- --skip-ssl-verify-server-cert "$@"; fi
+  if [ -n "${source_host:-}" ]; then
+    set -- --host="$source_host" --port="$(field Source_Port)" --protocol=tcp "$@"
+  else
+    set -- --host=localhost --protocol=socket ${socket:+"--socket=$socket"} "$@"
+  fi
+  "$client_program" --user="$user" --default-character-set=utf8mb4 --max-allowed-packet=1G "$@"
+}
+
+in_source() { (source_host=$(field Source_Host) && "$@"); }
+
+# replica VERB runs STOP REPLICA or START REPLICA, with the word that this server knows.
+replica() { query "$1 slave" 2> /dev/null || query "$1 replica"; }
+
+# Without a binary log of their own, the replica's changes reach no other server, and get no GTID.
+run_unlogged() { { echo 'set sql_log_bin = 0;'; cat; } | run_input "$@"; }
+
+# A replica whose source has lost its data may have the only copy.
+require_source_with_all_data() {
+  if has_gap && ! has_source_purged; then
+    fail "The source has lost logs that $GUARDIAN_POD has applied, so this pod may have the only copy of some rows. $(advise_rescue) Nothing was changed."
+  fi
+  names="select $(one_line "concat($TABLE)") $TABLES"
+  of_source=$(in_source query "$names") || fail "The source $(field Source_Host) cannot be asked. $LOGIN_ADVICE Nothing was changed."
+  only_here=$(lines "$of_source" -- "$(query "$names")" | awk '
+    $0 == "--" { is_own = 1; next }
+    !is_own { known[$0] }
+    is_own && !($0 in known) && ++count <= 10' | join_lines)
+  [ -z "$only_here" ] ||
+    fail "Only $GUARDIAN_POD has these tables: $only_here. $(advise_rescue) If they were dropped on purpose, drop them here after SET sql_log_bin = 0. Nothing was changed."
+}
+
+# Prints the databases of the source with the statement that sets the replica's position. MySQL locks the tables for a moment to read that.
+print_source() {
+  databases=$(query "select schema_name $DATABASES")
+  if command -v mariadb-dump > /dev/null; then set -- mariadb-dump; else set -- mysqldump; fi
+  if [ "$(field Auto_Position)" = 1 ]; then
+    set -- "$@" --set-gtid-purged=ON
+  elif "$1" --help | grep -q -e --source-data; then
+    set -- "$@" --source-data
+  else
+    set -- "$@" --master-data
+  fi
+  case $(field Using_Gtid) in Slave_Pos | Current_Pos) set -- "$@" --gtid;; esac
+  if $is_mariadb && [ -n "$(query "show variables like 'system_versioning_insert_history'")" ]; then set -- "$@" --dump-history; fi
+  set -- "$@" --single-transaction --quick --hex-blob --no-tablespaces --skip-add-locks --routines --triggers --events --databases
+  lines "$databases" | {
+    while IFS='' read -r database; do set -- "$@" "$database"; done
+    on_socket "$@"
+  }
+  echo "select '$END_MARK';"
+}
+
+copy_databases() {
+  query "select concat('drop database ', $(identifier schema_name), ';') $DATABASES" | { echo 'set foreign_key_checks = 0;'; cat; } | run_unlogged
+  # The dump sets the GTIDs of a server that has none.
+  if ! $is_mariadb && [ "$(in_source query 'select @@gtid_mode')" = ON ]; then
+    query 'reset master' 2> /dev/null || query 'reset binary logs and gtids'
+  fi
+  # The client quotes a statement that fails, which may have rows.
+  output=$(in_source print_source | run_unlogged 2>&1 | grep -aE "^(ERROR [0-9]|$END_MARK\$)" | cut -d : -f 1,2) || true
+  [ "$output" = "$END_MARK" ] || fail "The copy has failed, so $GUARDIAN_POD has only a part of the data, and does not replicate. Repeat this task. ${output%%:*}"
+}
+
+print_source_accounts() {
+  find_invalid_views
+  print_accounts
+  find_grants
+  lines "$grants" | with_oracle_mode
+}
+
+# An event runs only in the source, whose changes then arrive here.
+disable_events() {
+  definer="concat(quote(substring_index(definer, '@', 1)), '@', quote(substring_index(definer, '@', -1)))"
+  query "select concat('alter definer = ', $definer, ' event ', $(identifier event_schema), '.', $(identifier event_name), ' disable on slave;')
+    from information_schema.events where $(is_users event_schema) and status = 'ENABLED'" | run_unlogged
+}
+
+restore_settings() { query "$settings" || warn "The limits and event_scheduler of $GUARDIAN_POD stay changed until it restarts."; }
+
+change_settings() {
+  settings="'set global max_allowed_packet = ', @@global.max_allowed_packet, ', global log_bin_trust_function_creators = ', @@log_bin_trust_function_creators"
+  $is_mariadb || settings="$settings, ', global super_read_only = ', @@super_read_only"
+  settings=$(query "select concat($settings, if(@@event_scheduler = 'ON', ', global event_scheduler = on', ''))")
+  trap restore_settings EXIT
+  trap 'exit 1' TERM INT HUP
+  $is_mariadb || query 'set global super_read_only = off'
+  query 'set global max_allowed_packet = 1073741824, global log_bin_trust_function_creators = on'
+  case $settings in *event_scheduler*) query 'set global event_scheduler = off';; esac
+}
+
+wait_for_replication() {
+  for _ in $(seq 30); do
+    read_replica_status
+    if is_replicating; then return; fi
+    sleep 1
+  done
+  fail "$GUARDIAN_POD has the data of its source, but does not replicate. $(replication_error)"
+}
+
+connect
+read_replica_status
+[ -n "$status" ] || fail "$GUARDIAN_POD is no replica. Nothing was changed."
+$sees_everything || fail "The user $user may not copy all data. $LOGIN_ADVICE Nothing was changed."
+require_source_with_all_data
+[ -n "$(in_source query "select 1 $DATABASES limit 1")" ] || fail 'The source has no database. Nothing was changed.'
+replica stop
+change_settings
+: > "$INCOMPLETE"
+# A view needs its definer, but a grant on a table needs that table.
+accounts=$(in_source print_source_accounts)
+lines "$accounts" | run_unlogged --force > /dev/null 2>&1 || true
+copy_databases
+lines "$accounts" | run_unlogged --force > /dev/null 2>&1 || warn "Some privileges of the source were not granted in $GUARDIAN_POD."
+disable_events
+rm "$INCOMPLETE"
+replica start
+wait_for_replication
+echo "$GUARDIAN_POD has a new copy of its source's data, and replicates again."
