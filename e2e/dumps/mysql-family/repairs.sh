@@ -31,6 +31,17 @@ check_position() {
   expect leader 'select item from shop.orders' first
 }
 
+# A dump that ends early is no copy, also in a shell that ignores `set -e` in a condition. Nothing is backed up from such a replica.
+check_failed_copy() {
+  local program
+  program=$(in_pod follower sh -c 'command -v mariadb-dump || command -v mysqldump')
+  in_pod follower mkdir -p /tmp/failing
+  printf '#!/bin/sh\n%s "$@"\nexit 2\n' "$program" | put_file follower "/tmp/failing/${program##*/}"
+  in_pod follower chmod +x "/tmp/failing/${program##*/}"
+  refuses_with 'The copy has failed' run_basic follower copy-source.sh tasks.copy-source PATH=/tmp/failing:/usr/bin:/bin
+  fails_with 'is incomplete' with GUARDIAN_AS_IT_IS=true -- task follower dump
+}
+
 check_copy_source() {
   local uses_gtids
   install follower new-secret --read-only
@@ -49,6 +60,7 @@ check_copy_source() {
     sql follower -e 'set sql_log_bin = 0; create table shop.only_here (n int)'
     refuses_with 'has these tables: `shop`.`only_here`' copy_source_in follower
     sql follower -e 'set sql_log_bin = 0; drop table shop.only_here'
+    check_failed_copy
     prints 'replicates again' copy_source_in follower
     sql leader -e "insert into shop.orders (item) values ('afterwards'); revoke select on shop.orders from late$uses_gtids"
     eventually has_rows_of follower leader

@@ -16,6 +16,8 @@ export LC_ALL=C
 
 . ./gap.sh
 
+UNREACHABLE="The source cannot be asked. $LOGIN_ADVICE Nothing was changed."
+
 # While `source_host` is set, the functions of the dump ask the source.
 on_socket() {
   client_program=$1
@@ -37,13 +39,23 @@ replica() { query "$1 slave" 2> /dev/null || query "$1 replica"; }
 # Without a binary log of their own, the replica's changes reach no other server, and get no GTID.
 run_unlogged() { { echo 'set sql_log_bin = 0;'; cat; } | run_input "$@"; }
 
+# Succeeds if this MySQL has replicated transactions that its source lacks, as after the source was restored from a backup.
+has_foreign_transactions() {
+  if $is_mariadb; then return 1; fi
+  replicated=$(query "select hex(gtid_subtract(@@global.gtid_executed, concat(@@server_uuid, ':1-9223372036854775806')))") || exit 1
+  is_subset=$(in_source query "select gtid_subset(convert(x'$replicated' using ascii), @@global.gtid_executed)") || fail "$UNREACHABLE"
+  [ "$is_subset" != 1 ]
+}
+
 # A replica whose source has lost its data may have the only copy.
 require_source_with_all_data() {
-  if has_gap && ! has_source_purged; then
-    fail "The source has lost logs that $GUARDIAN_POD has applied, so this pod may have the only copy of some rows. $(advise_rescue) Nothing was changed."
+  gap=''
+  if has_gap; then explain_gap; fi
+  if [ "$gap" = lost ] || has_foreign_transactions; then
+    fail "The source lacks transactions that $GUARDIAN_POD has applied, so this pod may have the only copy of some rows. $(advise_rescue) Nothing was changed."
   fi
   names="select $(one_line "concat($TABLE)") $TABLES"
-  of_source=$(in_source query "$names") || fail "The source $(field Source_Host) cannot be asked. $LOGIN_ADVICE Nothing was changed."
+  of_source=$(in_source query "$names") || fail "$UNREACHABLE"
   only_here=$(lines "$of_source" -- "$(query "$names")" | awk '
     $0 == "--" { is_own = 1; next }
     !is_own { known[$0] }
@@ -54,22 +66,19 @@ require_source_with_all_data() {
 
 # Prints the databases of the source with the statement that sets the replica's position. MySQL locks the tables for a moment to read that.
 print_source() {
-  databases=$(query "select schema_name $DATABASES")
+  databases=$(query "select schema_name $DATABASES") && find_invalid_views &&
+    invalid_views=$(query "select concat('--ignore-table=', table_schema, '.', table_name) $RELATIONS and $is_invalid_view") || return 1
   if command -v mariadb-dump > /dev/null; then set -- mariadb-dump; else set -- mysqldump; fi
-  if [ "$(field Auto_Position)" = 1 ]; then
-    set -- "$@" --set-gtid-purged=ON
-  elif "$1" --help | grep -q -e --source-data; then
-    set -- "$@" --source-data
-  else
-    set -- "$@" --master-data
-  fi
+  if "$1" --help | grep -q -e --source-data; then position=--source-data; else position=--master-data; fi
+  # With GTIDs, the position is only a comment. Its lock keeps the GTIDs and the snapshot together.
+  if [ "$(field Auto_Position)" = 1 ]; then set -- "$@" "$position=2" --set-gtid-purged=ON; else set -- "$@" "$position=1"; fi
   case $(field Using_Gtid) in Slave_Pos | Current_Pos) set -- "$@" --gtid;; esac
   if $is_mariadb && [ -n "$(query "show variables like 'system_versioning_insert_history'")" ]; then set -- "$@" --dump-history; fi
-  set -- "$@" --single-transaction --quick --hex-blob --no-tablespaces --skip-add-locks --routines --triggers --events --databases
-  lines "$databases" | {
-    while IFS='' read -r database; do set -- "$@" "$database"; done
+  set -- "$@" --single-transaction --quick --hex-blob --no-tablespaces --skip-add-locks --routines --triggers --events
+  lines "$invalid_views" '--databases' -- "$databases" | {
+    while IFS='' read -r argument; do set -- "$@" ${argument:+"$argument"}; done
     on_socket "$@"
-  }
+  } || return 1
   echo "select '$END_MARK';"
 }
 
@@ -128,14 +137,16 @@ require_source_with_all_data
 [ -n "$(in_source query "select 1 $DATABASES limit 1")" ] || fail 'The source has no database. Nothing was changed.'
 replica stop
 change_settings
-: > "$INCOMPLETE"
+# This table outlasts the pod, and keeps a dump from being made here.
+lines "create database if not exists ${LOADS%.*}; create table if not exists $LOADS (name varbinary(256) primary key);" | run_unlogged
 # A view needs its definer, but a grant on a table needs that table.
 accounts=$(in_source print_source_accounts)
 lines "$accounts" | run_unlogged --force > /dev/null 2>&1 || true
 copy_databases
 lines "$accounts" | run_unlogged --force > /dev/null 2>&1 || warn "Some privileges of the source were not granted in $GUARDIAN_POD."
 disable_events
-rm "$INCOMPLETE"
+lines "drop table $LOADS;" | run_unlogged
+[ -n "$(query "show tables in ${LOADS%.*}")" ] || lines "drop database ${LOADS%.*};" | run_unlogged
 replica start
 wait_for_replication
 echo "$GUARDIAN_POD has a new copy of its source's data, and replicates again."

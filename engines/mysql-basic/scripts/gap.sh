@@ -4,12 +4,19 @@
 # MySQL 8 has its own number for this error.
 has_gap() { case $(field Last_IO_Errno) in 1236 | 13114) true;; *) false;; esac }
 
-# Succeeds if the source has purged logs that the replica has not read. Otherwise, it has lost logs that the replica has read.
-has_source_purged() {
-  case $(field Last_IO_Error) in *'has purged binary logs'* | *'purged required binary logs'* | *'state is too old'*) return 0;; esac
-  oldest_log=$(on_source 'show binary logs' 2> /dev/null) && needed_log=$(field Source_Log_File) && [ -n "$needed_log" ] || return 1
-  printf '%s\n' "$oldest_log" | awk -v needed="${needed_log##*.}" 'NR == 1 { sub(/.*\./, "", $1); is_purged = needed + 0 < $1 + 0 }
-    END { print is_purged ? "yes" : "no" }' | grep -q yes
+# Sets `gap` to `purged` if the source has removed logs that the replica has not read, and to `lost` if it lacks logs that the replica
+# has read. Otherwise it is `unknown`, as for a damaged log.
+explain_gap() {
+  case $(field Last_IO_Error) in
+    *'has purged binary logs'* | *'purged required binary logs'* | *'state is too old'*) gap=purged;;
+    *'more GTIDs than'* | *'position > file size'* | *'impossible position'* | *"not in the master's binlog"*) gap=lost;;
+    *)
+      needed_log=$(field Source_Log_File)
+      logs=$(on_source 'show binary logs' 2> /dev/null) || logs=''
+      gap=$(printf '%s\n' "$logs" | awk -v needed="${needed_log##*.}" '
+        NF { sub(/.*\./, "", $1); newest = $1 + 0; if (!oldest) oldest = newest }
+        END { print (needed == "" || !oldest ? "unknown" : needed + 0 < oldest ? "purged" : needed + 0 > newest ? "lost" : "unknown") }');;
+  esac
 }
 
 # Prints how the rows that only this replica has get back into the primary.

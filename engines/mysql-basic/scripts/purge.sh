@@ -5,13 +5,17 @@ set -eu
 
 . ../../shared/disk.sh
 
-# Succeeds if a process has this file open.
-# shellcheck disable=SC3013 # dash and BusyBox have -ef.
+# Succeeds if a process has this file open. In a container, not even root sees the files of another user's process.
 is_open() {
-  for descriptor in /proc/[0-9]*/fd/*; do
-    [ ! "$descriptor" -ef "$1" ] || return 0
-  done
-  return 1
+  # shellcheck disable=SC2016 # The inner shell expands it.
+  set -- sh -c 'for descriptor in /proc/[0-9]*/fd/*; do [ ! "$descriptor" -ef "$0" ] || exit 0; done; exit 1' "$1"
+  if [ "$(id -u)" = 0 ] && command -v gosu > /dev/null; then set -- gosu "$(stat -c %u:%g "$index")" "$@"; fi
+  "$@"
+}
+
+warn_of_unseen_replicas() {
+  is_open "${base%/*}/$newest" || [ "$(sql "select count(*) from information_schema.processlist where command like 'Binlog Dump%'")" = 0 ] ||
+    echo 'Warning: It is unknown which logs the connected replicas still read. One that is far behind may need the task copy-source.' >&2
 }
 
 # On a full volume, PURGE waits for a write that waits for room. So the oldest logs are deleted by hand first, which PURGE tolerates.
@@ -30,6 +34,7 @@ base=$(sql 'select @@log_bin_basename') || fail "The server cannot be asked. $LO
 index=$(sql 'select @@log_bin_index')
 newest=$(tail -n 1 "$index")
 newest=${newest##*/}
+warn_of_unseen_replicas
 make_room
 # The server repeats a write that has found no room only once a minute, so this can take that long.
 sql 'flush local binary logs'

@@ -25,14 +25,22 @@ report_connections() {
     print "warning: Nearly all of the " $1 " connections are in use, and further clients are refused. Find their owner with SHOW PROCESSLIST, or raise max_connections. [connections-running-out]" }'
 }
 
+report_gap() {
+  explain_gap
+  copy="\`guardian run -n $GUARDIAN_NAMESPACE ${GUARDIAN_POD%-*} copy-source --pod $GUARDIAN_POD\` gives it a new copy"
+  case $gap in
+    purged) text="serves old data, because its source has purged binary logs that it has not read. $copy.";;
+    lost) text="has applied binary logs that its source has lost, so it may have newer rows. $(advise_rescue)";;
+    *) text="serves old data, because its source cannot send the next part of its binary log. SHOW REPLICA STATUS has the error. If the source has all data, $copy. Otherwise, first dump this pod with \`guardian backup create --pod\`.";;
+  esac
+  echo "warning: This replica $text [replica-disconnected]"
+}
+
 report_replication() {
   read_replica_status && [ -n "$status" ] || return 0
   lag=$(field Seconds_Behind_Source) delay=$(field SQL_Delay)
-  if ! is_replicating && has_gap && has_source_purged; then
-    echo "warning: This replica serves old data, because its source has purged binary logs that it has not read." \
-      "\`guardian run -n $GUARDIAN_NAMESPACE ${GUARDIAN_POD%-*} copy-source --pod $GUARDIAN_POD\` gives it a new copy. [replica-disconnected]"
-  elif ! is_replicating && has_gap; then
-    echo "warning: This replica has applied binary logs that its source has lost, so it may have newer rows. $(advise_rescue) [replica-disconnected]"
+  if ! is_replicating && has_gap; then
+    report_gap
   elif ! is_replicating; then
     echo "warning: This replica does not replicate, so it serves old data. Mend the error in SHOW REPLICA STATUS, and run START REPLICA. [replica-disconnected]"
   elif [ "$lag" != NULL ] && [ $((${lag:-0} - ${delay:-0})) -gt 300 ]; then

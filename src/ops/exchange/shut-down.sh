@@ -20,5 +20,9 @@ pid=${pid:-1}
 signal_as_owner() { "$1" "$(stat -c %u "/proc/$pid")" sh -c "kill -s $signal $pid"; }
 kill -s "$signal" "$pid" || signal_as_owner gosu || signal_as_owner su-exec
 
+is_running() {
+  if [ -n "$pid_file" ]; then [ -e "$pid_file" ]; else { read -r _ _ state _ < "/proc/$pid/stat"; } 2> /dev/null && [ "$state" != Z ]; fi
+}
+
 # The first process ends this script together with the container, whose exit code then says whether the shutdown was clean.
-while [ "$pid" = 1 ] || [ -e "${pid_file:-/proc/$pid/cwd}" ]; do sleep 0.1; done
+while [ "$pid" = 1 ] || is_running; do sleep 0.1; done

@@ -35,8 +35,9 @@ pub(super) fn note_about_listed_folder(volumes: &[VolumeFiles]) -> Option<String
     let is_of_mariadb = |volume: &VolumeFiles| volume.usage.data.iter().any(|entry| entry.name.starts_with("aria_log"));
     volumes.iter().any(is_of_mariadb).then(|| {
         format!(
-            "Until the old files are discarded, MariaDB lists their folder as the database #mysql50#{FOLDER}. Do not drop it. \
-             The guardian's backups leave it out. MARIADB_NOTE"
+            "Warning: until the old files are discarded, MariaDB lists their folder as the database #mysql50#{FOLDER}. The guardian's \
+             backups leave it out, but your own mariadb-dump --all-databases and a full mariadb-upgrade fail on it. The server's option \
+             --ignore-db-dirs={FOLDER} hides it."
         )
     })
 }

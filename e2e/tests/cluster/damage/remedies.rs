@@ -66,6 +66,7 @@ async fn the_newer_rows_of_a_replica_return_to_a_lost_primary_in_another_statefu
         site.until_at_rest("mariadb-read").await?;
         site.back_up().await?;
         let rows = site.rows(0).await?;
+        site.ns.expect_deletion("data-mariadb-read-0").await;
         site.shell("guardian volume replace -n shop mariadb-read --pod mariadb-read-0 --yes").await?.ok()?;
         site.until_rows("mariadb-read-0", &rows).await?;
 

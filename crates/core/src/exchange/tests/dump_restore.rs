@@ -35,10 +35,10 @@ fn a_setup_that_cannot_work_is_refused_with_the_way_that_can() {
     let basic = policy_with("");
     for (image, replicas, script, refusal) in [
         ("mariadb:11.4", 1, "mariadbd --datadir=/srv", ""),
-        ("mysql:8.4", 2, "mysqld --datadir=/srv; change replication source to source_host = 'db-0.db'", ""),
+        ("mysql:8.4", 2, "mysqld --datadir=/srv && change replication source to source_host = 'db-0.db'", ""),
         ("mysql:8.4", 2, "mysqld --datadir=/srv", "nothing in its manifests would copy"),
-        ("mysql:8.4", 2, "mysqld --datadir=/srv; change master to db-0; clone instance from db-0", "a clone of MySQL"),
-        ("mysql:8.4", 2, "mysqld --datadir=/srv/data; change master to db-0; clone instance from db-0", ""),
+        ("mysql:8.4", 2, "mysqld --datadir=/srv && change master to db-0; clone instance from db-0", "a clone of MySQL"),
+        ("mysql:8.4", 2, "mysqld --datadir=/srv/data && change master to db-0; clone instance from db-0", ""),
         ("mariadb:11.4", 3, "mariadbd --datadir=/srv --wsrep-cluster-address=gcomm://db", "without Galera"),
         ("postgres:17", 1, "PGDATA=/srv/data postgres", ""),
         ("postgres:17", 1, "PGDATA=/srv postgres", "top of its volume"),
@@ -46,7 +46,7 @@ fn a_setup_that_cannot_work_is_refused_with_the_way_that_can() {
         ("mongo:7.0", 1, "mongod --dbpath=/srv --replSet rs0", "it is a replica set"),
         ("redis:7.4", 1, "redis-server --dir /srv", ""),
         ("redis:7.4", 3, "redis-server --dir /srv --cluster-enabled yes", "Redis Cluster"),
-        ("redis:7.4", 3, "redis-server --dir /srv; sentinel get-master-addr-by-name main", "Sentinel"),
+        ("redis:7.4", 3, "redis-server --dir /srv && sentinel get-master-addr-by-name main", "Sentinel"),
     ] {
         let set = database(image, replicas, script);
         let restore = restore(&set, &basic);
