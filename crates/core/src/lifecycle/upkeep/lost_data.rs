@@ -50,7 +50,7 @@ pub(crate) fn notice(view: &View<'_>, decision: &mut Decision) {
         match sign.filter(|_| data.loss.is_none()) {
             Some(sign) => {
                 data.earlier = creations::earlier(view, &before.members, sign.ordinal);
-                data.elsewhere = sign.ordinal.map(|ordinal| elsewhere(view, ordinal)).unwrap_or_default();
+                data.elsewhere = elsewhere(view, sign.ordinal);
                 data.loss = Some(DataLoss { since: view.now, why: sign.why });
             }
             None if data.loss.is_none() => (data.earlier, data.elsewhere) = Default::default(),
@@ -119,16 +119,18 @@ fn confirm(view: &View<'_>, data: &mut KnownData, ordinal: u32) {
     }
 }
 
-/// Sentences that say where the data may still be which this pod lacks.
-fn elsewhere(view: &View<'_>, ordinal: u32) -> Vec<String> {
+/// Sentences that say where the data may still be which this pod lacks. Without an ordinal, all pods of the StatefulSet lack it.
+fn elsewhere(view: &View<'_>, ordinal: Option<u32>) -> Vec<String> {
     let (observed, revision) = (view.observed, &view.ledger.data.revision);
-    let is_changed = !revision.is_empty() && observed.pods.get(&ordinal).is_some_and(|pod| pod.revision != *revision);
+    let pod = ordinal.and_then(|ordinal| observed.pods.get(&ordinal));
+    let is_changed = !revision.is_empty() && pod.is_some_and(|pod| pod.revision != *revision);
     let of_template = is_changed.then(|| {
         format!("The pod template has changed, so the old files may still be in the folder that revision {revision} has used.")
     });
     let is_empty = |report: &IdentityReport| matches!(&report.identity, Identity::Own(own) if !own.has_data);
-    let others =
-        observed.staying().filter(|(other, _)| *other != ordinal && !observed.identities.get(other).is_some_and(is_empty));
+    let others = observed
+        .staying()
+        .filter(|(other, _)| ordinal.is_some_and(|own| own != *other) && !observed.identities.get(other).is_some_and(is_empty));
     let replicas = others.filter(|(_, pod)| pod.role.as_deref().is_some_and(is_replica)).map(|(_, pod)| pod.name.clone());
     let sets = observed.group.others.iter().map(|other| format!("StatefulSet {}", other.name));
     let replicas: Vec<String> = replicas.chain(sets).take(3).collect();
@@ -136,7 +138,8 @@ fn elsewhere(view: &View<'_>, ordinal: u32) -> Vec<String> {
         .then(|| format!("A replica may still have the data, unless it has copied the new primary: {}.", replicas.join(", ")));
     let can_dump = view.policy.is_some_and(|policy| policy.tasks.contains_key(crate::backup::DUMP));
     let rescue = (can_dump && !replicas.is_empty()).then(|| {
-        "To keep its data, dump it with `guardian backup create --pod`, and restore that backup with `--set-aside --accept-loss`.".to_owned()
+        "A restore would replace that data too. To keep it, dump that replica with `guardian backup create --pod`, and restore that \
+         backup with `--set-aside --accept-loss`.".to_owned()
     });
     of_template.into_iter().chain(of_replicas).chain(rescue).collect()
 }

@@ -1,6 +1,7 @@
 use jiff::Timestamp;
 
 use crate::ledger::KnownData;
+use crate::lifecycle::GroupMember;
 use crate::lifecycle::observed::{Identity, IdentityReport};
 use crate::lifecycle::tests::example::{Example, OK, policy_of};
 use crate::role::{Claim, RoleReport};
@@ -272,4 +273,14 @@ fn a_new_replica_may_have_an_identity_of_its_own_for_a_moment() {
     example.now = example.decide().wake.unwrap();
     example.pass();
     assert!(loss(&example).is_some());
+}
+
+#[test]
+fn after_a_lost_volume_the_replicas_of_another_stateful_set_are_named_before_the_backup() {
+    let mut example = with_volumes(1);
+    example.observed.group.others = vec![GroupMember { name: "read".into(), ..GroupMember::default() }];
+    lose_volume(&mut example, 0);
+    example.pass();
+    let advice = example.ledger.state.advice_for_lost_data("shop", "db").unwrap();
+    assert!(advice.contains("copied the new primary: StatefulSet read. The guardian knows no backup"), "{advice}");
 }
