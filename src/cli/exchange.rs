@@ -152,6 +152,10 @@ impl Flags {
             lines.iter().for_each(|line| say!("{line}"));
             if self.yes { Ok(()) } else { confirm(cluster, "`discard` deletes data", &[], "These files are deleted for good.") }
         };
+        if exchanges.len() > 1 {
+            say!("This deletes {} sets of files, and asks for each one unless you add --yes:", exchanges.len());
+            exchanges.iter().for_each(|exchange| say!("  {}", exchange.progress()));
+        }
         for exchange in exchanges {
             Driver::take_over(cluster, namespace, exchange.clone()).await?.discard(ask).await?;
             anstream::println!("The {} files of the {} are deleted.", exchange.target.other().as_str(), exchange.noun());

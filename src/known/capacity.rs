@@ -1,6 +1,5 @@
 //! How much disk space and memory the pods of a StatefulSet use, and which of them have crashed for lack of either.
 
-use guardian_core::exchange::crash_loop::advice_to_set_aside;
 use guardian_core::ledger::{PodUse, ReserveState};
 use guardian_core::quantity::rounded;
 use guardian_core::stored_sentences::shortage_without_quotation;
@@ -118,16 +117,6 @@ impl SetSummary {
             return log.lines().rfind(|line| !line.trim().is_empty()).map(excerpt);
         }
         failed_start::cause(log).as_deref().map(excerpt)
-    }
-
-    /// How to get the last backup back, if no server runs and one keeps crashing.
-    pub(super) fn note_about_damage(&self) -> Option<String> {
-        let state = &self.ledger()?.state;
-        let backup = state.content.last_good.as_ref().filter(|_| state.open_exchange().is_none())?;
-        let keeps_crashing = |pod: &PodSummary| pod.stuck.is_some() && pod.crash.as_ref().is_some_and(|crash| !crash.is_oom_kill);
-        let is_down = self.pods.iter().all(|pod| !pod.ready) && self.pods.iter().any(|pod| keeps_crashing(pod));
-        let advice = advice_to_set_aside(&self.namespace.name, self.name(), &backup.id);
-        (is_down && !state.data.has_only_replicas).then(|| format!("its newest backup is of {}. {advice}", time(backup.time)))
     }
 
     pub(super) fn causes_of_crashes(&self, now: Timestamp) -> impl Iterator<Item = Trouble> {

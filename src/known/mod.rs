@@ -12,6 +12,7 @@
 
 mod backup;
 mod capacity;
+mod damage;
 mod ledger;
 mod namespace;
 mod operation;

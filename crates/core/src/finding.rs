@@ -8,6 +8,8 @@ pub const DATA_NOT_ON_VOLUME: &str = "data-not-on-volume";
 pub const NOT_PERSISTENT: &str = "not-persistent";
 /// A crash loses writes that the server has acknowledged.
 pub const LOSES_WRITES: &str = "loses-writes";
+/// The image lacks a program that a dump needs.
+pub const CANNOT_BE_BACKED_UP: &str = "cannot-be-backed-up";
 /// The primary accepts no writes without a replica. The line says when a restart pauses them.
 pub const NEEDS_REPLICA: &str = "needs-replica";
 /// The line says which reserve of disk space the pod gets, or why it gets none.

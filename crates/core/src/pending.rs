@@ -99,7 +99,9 @@ pub fn stranded_advice(namespace: &str, set: &str, pod: &str, has_other_copy: bo
     format!("the pod can only run where its volume is. If that node or zone is gone for good, replace its PVCs: `{command}`")
 }
 
-pub(crate) fn replace_command(namespace: &str, set: &str, pod: &str) -> String {
+/// The command that gives a pod new volumes.
+#[must_use]
+pub fn replace_command(namespace: &str, set: &str, pod: &str) -> String {
     format!("guardian volume replace -n {namespace} {set} --pod {pod}")
 }
 

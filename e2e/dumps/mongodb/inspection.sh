@@ -58,6 +58,8 @@ check_standalone_inspection() {
   inspect_in watched "${changed[@]}" | diff - facts
   shows 'The Secret may have changed' preflight_in watched "${changed[@]}"
   [ "$(failed_logins watched)" = "$before" ] || die "a rejected login was repeated"
+  never_shows cannot-be-backed-up preflight_in watched "${changed[@]}"
+  shows 'lacks mongosh\. .*\[cannot-be-backed-up\]$' preflight_in watched "${changed[@]}" PATH=/usr/bin:/bin
 
   refuses_with 'Nothing was changed.*previous-password' store_in watched "${changed[@]}"
   put_file watched /guardian/previous-password <<< "new-secret's: #"

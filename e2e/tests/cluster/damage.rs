@@ -100,11 +100,16 @@ impl Site<'_> {
         Ok(rows)
     }
 
-    /// Damages a file of the first pod, and kills its server. Returns what `guardian status` says once that quotes the cause.
     async fn damage(&self) -> Outcome<String> {
-        let pod = self.ns.ready(&self.pod(0)).await?;
+        self.damage_pod(0).await
+    }
+
+    /// Damages a file of a pod, and kills its server. Returns what `guardian status` says once that quotes the cause.
+    async fn damage_pod(&self, ordinal: u32) -> Outcome<String> {
+        let name = self.pod(ordinal);
+        let pod = self.ns.ready(&name).await?;
         let kill = self.ns.prepare_signal(&pod, Signal::Kill).await?;
-        self.ns.kubectl.exec(&self.pod(0), &["sh", "-ec", self.database.damage]).await?;
+        self.ns.kubectl.exec(&name, &["sh", "-ec", self.database.damage]).await?;
         kill.await?;
         self.until_status_says(self.database.set, self.database.cause).await
     }

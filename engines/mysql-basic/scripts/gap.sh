@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154 # replication.sh sets `status`.
+# shellcheck shell=sh disable=SC2034,SC2154 # The scripts that include this file share variables with it.
 # Tells why a source cannot send what its replica asks for. It needs replication.sh.
 
 # MySQL 8 has its own number for this error.
@@ -14,7 +14,7 @@ explain_gap() {
       needed_log=$(field Source_Log_File)
       logs=$(on_source 'show binary logs' 2> /dev/null) || logs=''
       gap=$(printf '%s\n' "$logs" | awk -v needed="${needed_log##*.}" '
-        NF { sub(/.*\./, "", $1); newest = $1 + 0; if (!oldest) oldest = newest }
+        NF { sub(".*[.]", "", $1); newest = $1 + 0; if (!oldest) oldest = newest }
         END { print (needed == "" || !oldest ? "unknown" : needed + 0 < oldest ? "purged" : needed + 0 > newest ? "lost" : "unknown") }');;
   esac
 }

@@ -40,6 +40,11 @@ report_replication() {
   fi
 }
 
+report_dump_program() {
+  command -v mariadb-dump > /dev/null || command -v mysqldump > /dev/null ||
+    echo "warning: The guardian cannot back up this database, because its image has neither mariadb-dump nor mysqldump. Use volume snapshots, or an image that has one. [cannot-be-backed-up]"
+}
+
 if ! log_in || ! describe_server; then report_failed_login; exit 0; fi
 echo "ok: The hooks log in as $user."
 report_volume "$folder"
@@ -49,5 +54,6 @@ sql 'select @@innodb_data_home_dir union select @@innodb_log_group_home_dir unio
 done
 if ! $is_temporary; then report_passwords; fi
 report_upgrade
+report_dump_program
 report_durability
 report_replication

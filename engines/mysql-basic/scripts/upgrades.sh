@@ -16,7 +16,7 @@ report_upgrade() {
 # count, because the next image has its own.
 options_in() {
   [ -f "$1" ] && [ -r "$1" ] && [ "$2" -lt 4 ] || return 0
-  find_mount "$(readlink -f "$1")"
+  find_mount "$1"
   is_own=true is_for_server=false
   if is_container_storage; then is_own=false; fi
   while read -r word rest || [ -n "$word" ]; do
@@ -33,8 +33,7 @@ options_in() {
 # Prints the names of the options in MySQL's configuration files, so that the webhook can refuse a release that has removed one.
 report_options() {
   [ "$product" = MySQL ] || return 0
-  named=$(cat /proc/[0-9]*/cmdline 2> /dev/null | tr '\0' '\n' | sed -n 's/^--defaults-\(extra-\)\{0,1\}file=//p' | sort -u)
-  printf 'options:'
-  printf '%s\n' /etc/my.cnf /etc/mysql/my.cnf "$named" | while IFS='' read -r file; do options_in "$file" 0; done
-  echo
+  named=$(cat /proc/[0-9]*/cmdline 2> /dev/null | tr '\0' '\n' | sed -n 's/^--defaults-\(extra-\)\{0,1\}file=//p')
+  options=$(printf '%s\n' /etc/my.cnf /etc/mysql/my.cnf "$named" | while IFS='' read -r file; do options_in "$file" 0; done)
+  [ -z "$options" ] || echo "options:$options"
 }

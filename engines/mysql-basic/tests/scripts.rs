@@ -197,11 +197,12 @@ fn a_stopped_replica_reports_no_lag() {
 
 #[test]
 fn the_preflight_reports_each_assumption() {
-    let preflight = || {
+    let without_dump = || {
         script("preflight.sh", "preflight")
             .env("MYSQL_ROOT_PASSWORD", "one")
             .file("/proc/self/mountinfo", "2 1 8:1 / /var/lib/mysql rw")
     };
+    let preflight = || without_dump().stub("mysqldump", "");
     preflight().run().succeeds().prints(
         "ok: The hooks log in as root.\nok: The data in /var/lib/mysql is on a volume.\n\
          ok: The server accepts the password of root in the variable MYSQL_ROOT_PASSWORD.\n\
@@ -217,6 +218,7 @@ fn the_preflight_reports_each_assumption() {
         (preflight().env("STATUS_ERROR", "ERROR 1227"), "warning: The user root cannot see the replica status"),
         (preflight().env("APPLIED", "000010 800").env("IO", "No"), "error: This replica does not replicate"),
         (preflight().env("WSREP", "ON"), "Use the policy galera-basic"),
+        (without_dump(), "[cannot-be-backed-up]"),
     ];
     for (pod, line) in cases {
         pod.run().succeeds().says(line);

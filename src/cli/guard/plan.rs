@@ -2,6 +2,7 @@
 
 use guardian_core::finding::NEEDS_REPLICA;
 use guardian_core::policy::Policy;
+use guardian_core::recognition::recognise;
 
 use super::protection;
 use crate::ops::guard::{self, Backups, Member, Plan};
@@ -22,6 +23,9 @@ pub(super) fn show_with_restart(Plan { named, members, backups, is_enabled }: &P
         show_restart(member);
     }
     members.iter().filter(|member| member.relies_on_readiness()).for_each(warn_of_readiness);
+    if let Some(obstacle) = recognise(&named.object, &[]).ok().and_then(|found| found.backup_obstacle()) {
+        say!("Warning: {obstacle}");
+    }
     if let Some(backups) = backups {
         show_backups(backups);
     }

@@ -21,7 +21,7 @@ impl SetSummary {
         let has_primary = last.side(last.side_on_volumes()).primary() == self.name();
         let is_down = last.is_open() && (has_primary || last.parks()) && self.pods.iter().all(|pod| !pod.ready);
         let down = is_down.then(|| "the database is down".to_owned());
-        let which = if all.len() > 1 { "as for the last of these, " } else { "" };
+        let which = if all.len() > 1 { "`discard` deletes the files of each of these. As for the last one, " } else { "" };
         Some(Operation {
             name: "exchange",
             reason: reason::Hold::Exchange.as_str(),

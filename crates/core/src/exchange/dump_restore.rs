@@ -7,7 +7,7 @@ use super::crash_loop::runs_steadily;
 use super::room::require_room;
 use super::swap::VolumeFiles;
 use super::top_of_volume::refuse_files_at_top;
-use super::volumes::{ANY_ORDINAL, Server, path_within};
+use super::volumes::{ANY_ORDINAL, Server, VolumeChoices, path_within};
 use crate::backup::inventory::{Inventory, in_units};
 use crate::ledger::{self, Exchange, SideName};
 use crate::policy::{Logic, Policy};
@@ -106,6 +106,18 @@ impl DumpRestore<'_> {
         }
     }
 
+    /// Refuses the name of a volume that the pods do not have.
+    ///
+    /// # Errors
+    /// With the volumes that they have.
+    pub fn require_known_volumes(&self, choices: VolumeChoices<'_>) -> Result<(), String> {
+        let known = Vec::from_iter(self.server.claim_mounts(ANY_ORDINAL).into_iter().map(|(mount, _)| mount.volume()));
+        match choices.data.iter().chain(choices.without).find(|name| !known.contains(&name.as_str())) {
+            Some(name) => Err(format!("the server writes to no PVC in a volume {name}. It has: {}", known.join(", "))),
+            None => Ok(()),
+        }
+    }
+
     /// The folders of the server's files, its data directory first. `answer` is what the server has said when it last ran.
     #[must_use]
     pub fn known_folders(&self, answer: Option<&ledger::Server>) -> Vec<String> {
@@ -136,12 +148,15 @@ impl DumpRestore<'_> {
     pub fn refuse_running_members(&self, members: &[MemberPod<'_>], has_one_pod: bool, now: Timestamp) -> Result<(), String> {
         let (running, down): (Vec<&MemberPod<'_>>, Vec<_>) =
             members.iter().partition(|member| runs_steadily(member.pod, member.container, now));
-        let replica = running.iter().find(|member| !member.is_primary);
-        let Some(source) = replica.or(running.first()).filter(|_| !has_one_pod) else { return Ok(()) };
+        let best = running.iter().max_by_key(|member| (member.pod.is_ready(), member.is_primary));
+        let Some(source) = best.filter(|_| !has_one_pod) else { return Ok(()) };
         let namespace = self.server.set.namespace();
         let has_primary = running.iter().any(|member| member.is_primary);
         let mut ways = Vec::new();
-        if let Some(MemberPod { set, pod, .. }) = down.first().filter(|_| has_primary) {
+        if let [MemberPod { set, pod, .. }] = down.as_slice()
+            && has_primary
+            && running.iter().all(|member| member.pod.is_ready())
+        {
             let pod = pod.name();
             ways.push(format!("To repair only {pod}, run `guardian volume replace -n {namespace} {set} --pod {pod}`."));
         }
@@ -154,6 +169,8 @@ impl DumpRestore<'_> {
             "To keep the data of {pod}, run `guardian backup create -n {namespace} {set} --pod {pod}`, and restore that backup with \
              `--of {namespace}/{set} --backup ID --set-aside --accept-loss`."
         ));
+        let others = Vec::from_iter(running.iter().map(|member| member.pod.name()).filter(|other| *other != pod));
+        ways.extend((!others.is_empty()).then(|| format!("If its data is wrong, take that of {}.", others.join(" or "))));
         Err(format!(
             "{pod} still runs, so it has newer data than the backup. {} To give those writes up, add --accept-loss",
             ways.join(" ")

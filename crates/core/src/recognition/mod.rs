@@ -12,6 +12,7 @@
 //! | `launch` | the settings that a server ends up with, if no script starts it |
 //! | `arrangement` | who forms the cluster and chooses the primary |
 //! | `fit` | which built-in policy suits that, and which would work against it |
+//! | `dumps` | which databases cannot be dumped |
 //! | `group` | which StatefulSets are one database |
 //! | `neighbours` | the few objects of a namespace that can matter for a StatefulSet |
 //! | `kafka` | Kafka listeners to which the hooks cannot log in |
@@ -24,6 +25,7 @@
 mod arrangement;
 mod container;
 mod database;
+mod dumps;
 mod fit;
 mod footprint;
 mod group;

@@ -130,6 +130,11 @@ impl Release {
         self.server.policies.get(engine).map(String::as_str).filter(|oldest| self.is_before(oldest))
     }
 
+    /// Whether it is a release of the server with this title from before a series.
+    pub(crate) fn is_older_than(&self, title: &str, series: &str) -> bool {
+        self.server.title == title && self.is_before(series)
+    }
+
     /// Compares only the numbers that both have.
     fn is_before(&self, series: &str) -> bool {
         self.numbers.iter().zip(numbers(series)).find(|(own, other)| *own != other).is_some_and(|(own, other)| *own < other)

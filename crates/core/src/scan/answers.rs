@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use guardian_objects::Pod;
 
+use super::backups::NO_BACKUP_FOUND;
 use super::data::{CRASH_LOSES_WRITES, IN_THAT_ORDER};
 use super::risk::{HIGH, MEDIUM, Risk, for_a_cache, risk};
 use super::storage;
 use super::subject::Subject;
 use super::{Database, Report};
 use crate::draft::{self, Objects, Wishes};
-use crate::finding::{self, DATA_NOT_ON_VOLUME, LOSES_WRITES, Line, NOT_CHECKED, NOT_PERSISTENT, Severity};
+use crate::finding::{self, CANNOT_BE_BACKED_UP, DATA_NOT_ON_VOLUME, LOSES_WRITES, Line, NOT_CHECKED, NOT_PERSISTENT, Severity};
 use crate::names;
 use crate::policy::{self, Logic, Policy};
 use crate::stored_sentences::consequence_and_remedy;
@@ -123,6 +124,12 @@ impl Database {
 
     fn add_line(&mut self, line: Line<'_>, pods: &BTreeSet<String>) {
         let rule = line.rule.unwrap_or_default();
+        if rule == CANNOT_BE_BACKED_UP {
+            // It matters only if nothing else makes backups.
+            let unprotected = self.risks.iter_mut().filter(|risk| risk.rule == NO_BACKUP_FOUND);
+            unprotected.for_each(|risk| line.text.clone_into(&mut risk.remedy));
+            return;
+        }
         let is_loss = [DATA_NOT_ON_VOLUME, NOT_PERSISTENT, LOSES_WRITES].contains(&rule);
         self.restart_empties |= [DATA_NOT_ON_VOLUME, NOT_PERSISTENT].contains(&rule);
         if is_loss && self.risks.iter().any(|risk| risk.rule == DATA_NOT_ON_VOLUME) {

@@ -28,7 +28,6 @@ use super::subject::{Subject, command_words};
 use super::workload::Workload;
 use crate::backup::steps::BACKUP;
 use crate::ledger::{self, Ledger};
-use crate::recognition::support::Release;
 
 /// Words by which a container beside the server is recognised as one that makes backups.
 const SIDECARS: [&str; 4] = ["backup", "wal-g", "pgbackrest", "barman"];
@@ -46,6 +45,9 @@ const ARCHIVES: [&str; 9] = [
     "WAL_GS_BUCKET",
     "PGBACKREST_REPO1_S3_BUCKET",
 ];
+
+/// The rule of a database for which no backup was found.
+pub(super) const NO_BACKUP_FOUND: &str = "no-backup-found";
 
 /// Where a scan has looked, as far as it could.
 pub(super) fn places(inventory: &Inventory) -> Vec<&'static str> {
@@ -67,12 +69,8 @@ pub(super) fn places(inventory: &Inventory) -> Vec<&'static str> {
 
 /// The risk of a database for which nothing was found. Replicas leave it to their primary.
 pub(super) fn missing(subject: &Subject<'_>) -> Option<Risk> {
-    let release = Release::of(subject.found.database, subject.found.container);
-    let oldest = release.as_ref().and_then(|release| release.is_too_old_for(subject.found.database.engine.name));
-    let too_old = release.zip(oldest).filter(|_| has_dumps(subject)).map(|(release, oldest)| {
-        format!("The guardian cannot back up {release}, because it needs {oldest} or later. Use volume snapshots, or the tools of the database.")
-    });
-    let remedy = if let Some(remedy) = &too_old {
+    let obstacle = subject.found.backup_obstacle();
+    let remedy = if let Some(remedy) = &obstacle {
         remedy
     } else if has_dumps(subject) && !subject.is_deployment() {
         "Schedule backups with `guardian guard --backup-secret`, or with `guardian backup schedule`."
@@ -83,7 +81,7 @@ pub(super) fn missing(subject: &Subject<'_>) -> Option<Risk> {
 }
 
 pub(super) fn none_found(remedy: &str) -> Risk {
-    risk("no-backup-found", HIGH, "No backup was found. Without one, deleted or damaged data cannot be brought back.", remedy)
+    risk(NO_BACKUP_FOUND, HIGH, "No backup was found. Without one, deleted or damaged data cannot be brought back.", remedy)
 }
 
 fn has_dumps(subject: &Subject<'_>) -> bool {

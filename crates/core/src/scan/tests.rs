@@ -376,6 +376,15 @@ fn the_rule_of_a_line_decides_whether_a_restart_is_safe_and_how_severe_it_is() {
 }
 
 #[test]
+fn the_guardians_backups_are_not_recommended_for_an_image_without_the_tools() {
+    let mut report = scan(&inventory(&[(SNAPSHOT, json!({}))]), true);
+    let line = "warning: The guardian cannot back it up. Use snapshots. [cannot-be-backed-up]";
+    report.add_answers(vec![vec![Answer { pod: "db-0".to_owned(), preflight: Some(Ok(line.to_owned())), ..Answer::default() }]]);
+    assert_eq!(rules(&report), ["no-backup-found"]);
+    assert_eq!(report.databases[0].risks[0].remedy, "The guardian cannot back it up. Use snapshots.");
+}
+
+#[test]
 fn an_unknown_program_gets_the_advice_for_any_data_as_low_risks() {
     let found = |mounts: Value, lacking: &[&'static str]| {
         let mut changes = vec![(SERVER, json!({"name": "app", "image": "app:1", "volumeMounts": mounts}))];

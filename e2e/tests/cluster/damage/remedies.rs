@@ -58,6 +58,20 @@ async fn a_replica_whose_source_has_purged_its_logs_gets_a_new_copy() -> Outcome
 }
 
 #[tokio::test]
+async fn a_damaged_replica_gets_new_volumes() -> Outcome {
+    with_site("damaged-replica", &databases::redis(), async |site| {
+        let rows = site.rows(0).await?;
+        site.until_rows("redis-1", &rows).await?;
+        site.damage_pod(1).await?;
+        let status = site.until_status_says("redis", "volume replace").await?;
+        site.ns.expect_deletion("data-redis-1").await;
+        site.shell(&format!("{} --yes", advised(&status, "guardian volume replace")?)).await?.ok()?;
+        site.until_rows("redis-1", &rows).await
+    })
+    .await
+}
+
+#[tokio::test]
 async fn the_newer_rows_of_a_replica_return_to_a_lost_primary_in_another_stateful_set() -> Outcome {
     let primary = databases::mariadb().edited("s/replicas: 2/replicas: 1/");
     let manifests = format!("{}; echo ---; cat e2e/tests/cluster/damage/read-replica.yaml", primary.manifests);

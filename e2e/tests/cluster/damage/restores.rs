@@ -28,6 +28,7 @@ async fn restore_and_undo(name: &str, database: &Database) -> Outcome {
 async fn restore_beside_replica(site: &Site<'_>, flags: &str) -> Outcome {
     let rows = site.back_up().await?;
     site.damage().await?;
+    site.until_status_says(site.database.set, "--set-aside").await?;
     let refused = site.guardian("restore dump", SET_ASIDE).await?;
     assert_fails(&refused, &["still runs", &format!("--pod {}", site.pod(1)), "--accept-loss"]);
     let restored = site.guardian("restore dump", &format!("{SET_ASIDE} --accept-loss {flags}")).await?.ok()?;

@@ -7,7 +7,7 @@ use guardian_core::backup::inventory::Inventory;
 use guardian_core::exchange::{self, DumpRestore, MemberPod, NeededRoom, Server, VolumeFiles};
 use guardian_core::ledger::{Exchange, Replay, RestoredBackup, SideName, State};
 use guardian_core::names;
-use guardian_objects::{Claim, Pod, named};
+use guardian_objects::{Claim, Pod, StorageClass, named};
 use tokio::time::timeout;
 
 use super::fill::{Loading, hidden_pod};
@@ -54,6 +54,7 @@ impl Plan {
             backup: request.backup,
         };
         restore.require_suitable()?;
+        restore.require_known_volumes(request.volumes)?;
         if set.object.replicas() == 0 {
             return Err(format!(
                 "StatefulSet {} has 0 replicas, so its pods could not start: {}",
@@ -134,7 +135,7 @@ async fn check(driver: &mut Driver, restore: &DumpRestore<'_>, needed: NeededRoo
         usage.require_movable(mount)?;
         let Some(claim): Option<&Claim> = named(&claims, &mount.claim) else { continue };
         let class = claim.class().and_then(|name| named(&cluster_info.storage_classes, name));
-        if let Some(warning) = restore.check_room(claim, volume, needed, class.map(|class| class.allows_expansion()))? {
+        if let Some(warning) = restore.check_room(claim, volume, needed, class.map(StorageClass::allows_expansion))? {
             say!("Warning: {warning}.");
         }
     }
@@ -180,5 +181,12 @@ fn describe(set: &Set, exchange: &Exchange, chosen: &Chosen, state: &State, volu
     }
     lines.extend(volumes);
     lines.push(format!("{} returns to the files that are set aside.", exchange.command("undo", &set.namespace)));
+    if set.object.is_ordered() && set.object.replicas() > 1 {
+        let first = exchange.old.first_pod();
+        lines.push(format!(
+            "Warning: after an undo or a failed load, the other pods start only if {first} does (OrderedReady). Dump any of them first \
+             whose data you may need."
+        ));
+    }
     lines
 }

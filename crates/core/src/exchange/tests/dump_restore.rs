@@ -63,7 +63,9 @@ fn a_setup_that_cannot_work_is_refused_with_the_way_that_can() {
 fn a_member_that_runs_is_named_with_the_ways_to_keep_its_data() {
     let pod = |name: &str, running_for: Option<i64>, restarts: u32| {
         let state = running_for.map(|seconds| json!({"running": {"startedAt": NOW - SignedDuration::from_secs(seconds)}}));
-        let status = json!({"containerStatuses": [{"name": "db", "state": state, "restartCount": restarts}]});
+        let ready = json!([{"type": "Ready", "status": if running_for > Some(300) { "True" } else { "False" }}]);
+        let status =
+            json!({"containerStatuses": [{"name": "db", "state": state, "restartCount": restarts}], "conditions": ready});
         Pod::from_json(json!({"metadata": {"name": name}, "status": status}))
     };
     let set = database("mariadb:11.4", 2, "mariadbd");
@@ -83,6 +85,8 @@ fn a_member_that_runs_is_named_with_the_ways_to_keep_its_data() {
     assert!(said.contains("backup create -n shop db --pod db-1") && !said.contains("volume replace"), "{said}");
     let up = pod("db-0", Some(600), 0);
     assert!(refusal(&up, &pod("db-1", None, 5), false).contains("volume replace -n shop db --pod db-1"));
+    let beside_unready = refusal(&up, &pod("db-1", Some(100), 0), false);
+    assert!(beside_unready.contains("--pod db-0") && beside_unready.contains("take that of db-1"), "{beside_unready}");
     assert_eq!(refusal(&up, &Pod::default(), true), "");
 }
 
@@ -114,6 +118,8 @@ fn the_folder_of_the_logs_is_exchanged_too_unless_it_is_on_a_volume_of_its_own()
     let reported = ["/srv/data", "/srv/data/binlog", "/srv/redo", "/tmp"].map(str::to_owned);
     exchange.add_reported_folders(restore.server, &reported).unwrap();
     assert_eq!(Vec::from_iter(&exchange.first_data_mounts(restore.server)[0].folders), ["data", "redo"]);
+    let misspelt = VolumeChoices { data: &["log".to_owned()], without: &[] };
+    assert!(restore.require_known_volumes(misspelt).unwrap_err().ends_with("It has: data, logs"));
     let refusal = exchange.add_reported_folders(restore.server, &["/logs/binlog".to_owned()]).unwrap_err();
     assert!(refusal.ends_with("--data-volume logs"), "{refusal}");
 }

@@ -5,6 +5,7 @@
 
 use jiff::SignedDuration;
 
+use crate::backup::LOAD;
 use crate::exchange::crash_loop::advice_to_set_aside;
 use crate::ledger::{Episode, Record, Replacement, State, Verdict};
 use crate::lifecycle::driver::change::Change;
@@ -120,6 +121,10 @@ fn check_primary(view: &View<'_>, policy: &Policy, ordinal: u32, in_sync: &[&Pod
         let Observed { namespace, set, .. } = view.observed;
         let can_switch = policy.hooks.switchover.is_some() && pod.is_some_and(Pod::serves);
         let command = if can_switch { format!(": `guardian run -n {namespace} {} switchover`", set.name) } else { String::new() };
+        if policy.hooks.switchover.is_none() && policy.hooks.failover.is_none() && policy.tasks.contains_key(LOAD) {
+            let restore = advice_to_set_aside(namespace, &set.name, "latest");
+            return Err(format!("it is the primary, and policy {} promotes no other member. {restore}", policy.name));
+        }
         return Err(format!("it is the primary. Promote another member first{command}"));
     }
     if policy.role.is_some() && pod.is_some_and(|pod| pod.serves() && pod.role.is_none()) {
