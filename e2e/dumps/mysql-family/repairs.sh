@@ -29,6 +29,16 @@ check_position() {
   grep -qE "^-- .*$file.*[= ]$offset\\b" positioned || die "the dump should have the position $file $offset: $(grep -ai -e position -e master positioned)"
   with GUARDIAN_REPLACE=true -- task leader load < positioned
   expect leader 'select item from shop.orders' first
+
+  # MariaDB cannot read its binary log beyond an event that is larger than max_allowed_packet.
+  local limit
+  limit=$(sql leader -e 'select @@max_allowed_packet')
+  sql leader -e "create table shop.wide (a longblob); insert into shop.wide values ('')"
+  sql leader -e "set binlog_format = row; update shop.wide set a = repeat('a', 5e6); drop table shop.wide; set global max_allowed_packet = 1048576"
+  read -r file offset _ < <(log_position_of leader)
+  task leader dump > positioned
+  grep -qE "^-- .*$file.*[= ]$offset\\b" positioned || die "the dump should have the position $file $offset behind a large event"
+  sql leader -e "set global max_allowed_packet = $limit"
 }
 
 # A dump that ends early is no copy, also in a shell that ignores `set -e` in a condition. Nothing is backed up from such a replica.

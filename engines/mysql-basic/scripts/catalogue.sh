@@ -110,3 +110,11 @@ require_finished_load() {
   unfinished=$(query "select 1 from information_schema.tables where table_schema = '${LOADS%.*}' and table_name = '${LOADS#*.}'")
   [ -z "$unfinished" ] || fail "The database is incomplete, because the task load has failed or is still running. The table $LOADS records that."
 }
+
+# Whether MariaDB can tell the GTIDs of its position. It cannot if its current binary log has an event above max_allowed_packet, and then
+# mariadb-dump crashes with --master-data.
+finds_gtids_in_log() {
+  [ 1 = "$(query "select binlog_gtid_pos(log.variable_value, place.variable_value) is not null
+    from information_schema.session_status log, information_schema.session_status place
+    where log.variable_name = 'BINLOG_SNAPSHOT_FILE' and place.variable_name = 'BINLOG_SNAPSHOT_POSITION'" 2> /dev/null)" ]
+}

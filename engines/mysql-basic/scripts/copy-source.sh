@@ -135,6 +135,7 @@ read_replica_status
 $sees_everything || fail "The user $user may not copy all data. $LOGIN_ADVICE Nothing was changed."
 require_source_with_all_data
 [ -n "$(in_source query "select 1 $DATABASES limit 1")" ] || fail 'The source has no database. Nothing was changed.'
+! $is_mariadb || in_source finds_gtids_in_log || in_source query 'flush local binary logs' || fail "$UNREACHABLE"
 replica stop
 change_settings
 # This table outlasts the pod, and keeps a dump from being made here.

@@ -4,7 +4,7 @@
 # MariaDB tells the position of a snapshot by itself.
 has_snapshot_position() {
   $is_mariadb && [ -z "$status" ] && lines "$own_grants" | grep -q '^GRANT ALL PRIVILEGES ON \*\.\* ' &&
-    [ -n "$(query "show status like 'binlog_snapshot_file'" | cut -f 2)" ]
+    [ -n "$(query "show status like 'binlog_snapshot_file'" | cut -f 2)" ] && finds_gtids_in_log
 }
 
 # Prints the file, the offset and the GTIDs up to which this server has the primary's log. It prints nothing while a transaction is under way there.

@@ -41,8 +41,8 @@ report_replication() {
 }
 
 report_dump_program() {
-  command -v mariadb-dump > /dev/null || command -v mysqldump > /dev/null ||
-    echo "warning: The guardian cannot back up this database, because its image has neither mariadb-dump nor mysqldump. Use volume snapshots, or an image that has one. [cannot-be-backed-up]"
+  for dump_program in mariadb-dump mysqldump; do ! command -v "$dump_program" > /dev/null || return 0; done
+  echo "warning: The guardian cannot back up this database, because its image has neither mariadb-dump nor mysqldump. Use volume snapshots, or an image that has one. [cannot-be-backed-up]"
 }
 
 if ! log_in || ! describe_server; then report_failed_login; exit 0; fi

@@ -21,8 +21,8 @@ fn has_valid_syntax_under_its_shells() {
 /// This harness never runs the scripts of the backup tasks. The tests in `e2e/dumps` run them with real servers, in a root file system of their own.
 #[test]
 fn names_only_absolute_paths_that_the_harness_redirects() {
-    for (name, text) in every_script().into_iter().filter(|(name, _)| !name.contains(": backup") && !name.ends_with("compare.sh"))
-    {
+    let makes_dumps = |name: &str| name.contains(": backup") || name.ends_with("compare.sh") || name.ends_with("copy-source.sh");
+    for (name, text) in every_script().into_iter().filter(|(name, _)| !makes_dumps(name)) {
         let redirected = redirect(&text, "/pod");
         assert!(!redirected.lines().any(|line| line.contains("/dev/tcp/") && !line.trim_start().starts_with('#')), "{name}");
     }
