@@ -18,7 +18,7 @@ pub(super) struct Database {
 }
 
 impl Database {
-    /// The same database after a script of `sed` has changed its manifests.
+    /// Returns this database with the manifests that the given `sed` script has changed.
     pub(super) fn edited(self, script: &str) -> Self {
         Self { manifests: format!("{} | sed '{script}'", self.manifests), ..self }
     }
