@@ -56,6 +56,12 @@ started=${EPOCHREALTIME/[.,]/}
 say() { local us=$((${EPOCHREALTIME/[.,]/} - started)); printf '%4d.%02d s  %s\n' $((us / 1000000)) $((us % 1000000 / 10000)) "$*"; }
 
 # Fails if fewer than MiB are free where DIRECTORY is or will be.
+# Most volumes are folders on this disk, so the guardian reports it when it is nearly full.
+warn_of_full_disk() {                                # directory
+  local d=$1 used; until [ -d "$d" ]; do d=$(dirname "$d"); done
+  used=$(df -P "$d" | awk 'NR == 2 { print $5 + 0 }')
+  (( used < 70 )) || echo "Warning: the disk of $d is $used % full. From 75 % on, tests that expect no problem in guardian status can fail." >&2
+}
 need_space() {                                       # directory, MiB, purpose
   local d=$1 free; until [ -d "$d" ]; do d=$(dirname "$d"); done
   free=$(($(stat -f -c '%a * %S' "$d") / 1048576))

@@ -73,6 +73,7 @@ for n in "$NET.0/24" "$POD_NET.0.0/16" "$SVC_NET.0.0/16"; do
 done
 # Three idle nodes took 263 MiB (images, etcd's preallocated log), about 90 each; the rest is for logs and the volumes of tests.
 need_space "$STATE" $((NODES * 100 + 200)) "$NODES nodes"
+warn_of_full_disk "$STATE"
 "$HERE/install.sh" || exit; say "Debian packages"
 "$HERE/build.sh" $basic || exit; say "binaries"
 "$HERE/images.sh" || exit; say "images"

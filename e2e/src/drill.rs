@@ -159,7 +159,13 @@ fn false_alarm(row: &Value) -> Option<&Value> {
     let is_by_hand =
         row["incident"].as_str().is_some_and(|incident| incident.contains("manual") || incident.contains("full-disk"));
     let mut history = row["history"].as_array().filter(|_| !is_by_hand)?.iter();
-    history.find(|record| ["DataLost", "ProblemFound"].iter().any(|reason| record["reason"] == *reason))
+    let is_alarm = |record: &Value| ["DataLost", "ProblemFound"].iter().any(|reason| record["reason"] == *reason);
+    history.find(|record| is_alarm(record) && !is_about_disk(record))
+}
+
+/// The volumes of a drill are folders on the machine's disk. Other programs fill that disk, so a warning about it may be true.
+fn is_about_disk(record: &Value) -> bool {
+    record["hook"] == "capacity" && record["message"].as_str().is_some_and(|message| message.starts_with("The volume "))
 }
 
 #[cfg(test)]
@@ -180,6 +186,14 @@ mod tests {
     fn an_alarm_about_data_that_is_whole_fails_a_test() {
         let row = |reason| json!({"incident": "crash:0", "result": "passed", "lostNumbers": {}, "history": [{"reason": reason}]});
         assert!(has_passed(&row("Crash")).is_ok() && has_passed(&row("DataLost")).is_err());
+    }
+
+    #[test]
+    fn a_warning_about_the_disk_of_the_machine_fails_no_test() {
+        let record = |message| json!({"hook": "capacity", "reason": "ProblemFound", "message": message});
+        let row = |message| json!({"incident": "start", "result": "passed", "lostNumbers": {}, "history": [record(message)]});
+        assert!(has_passed(&row("The volume data is 85 % full.")).is_ok());
+        assert!(has_passed(&row("The container uses 90 % of its memory limit.")).is_err());
     }
 
     #[test]
