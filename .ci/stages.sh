@@ -47,7 +47,7 @@ incidents="crates/core/src/lifecycle crates/core/src/ledger* crates/core/src/rol
 stored='crates/core/src/ledger* crates/core/src/admission crates/core/src/guard_status crates/core/src/policy crates/hook/src webhook-certs manifests/base'
 # The code that replaces the data of a StatefulSet, in a migration or a restore.
 exchange="crates/core/src/exchange* crates/objects crates/core/src/ledger/exchange* crates/core/src/lifecycle/upkeep/exchange.rs crates/core/src/lifecycle/decide.rs \
-  crates/core/src/admission/data_change* crates/core/src/succession.rs src/*/exchange* src/known/operation* src/cli/flags/schedule \
+  crates/core/src/admission/data_change* crates/core/src/succession.rs src/*/exchange* crates/core/src/known/operation* src/cli/flags/schedule \
   crates/controller/src/parked.rs crates/controller/src/prune.rs crates/controller/src/watch.rs crates/core/src/ledger.rs src/plumbing/ledger.rs src/plumbing/wait.rs \
   src/plumbing/settled.rs e2e/tests/cluster/writer.rs e2e/tests/cluster/backups/jobs.rs e2e/tests/cluster/backups/postgres.rs"
 
@@ -74,7 +74,7 @@ stage sweeps         400 -      "make unit ONLY='package(guardian-testing)'" cra
 stage properties     180 -      "make unit ONLY='(package(guardian-core) or package(guardian-objects)) - test(/^lifecycle::tests::/)'" crates/core crates/objects engines/generator ':!crates/core/src/lifecycle'
 standalone stage monitoring 80 - 'make monitoring' manifests/monitoring e2e/monitoring
 standalone stage kubectl-tables 10 - 'make kubectl-tables' tests/kubectl
-stage browser         60 -      'make browser' src/dashboard src/known 'tests/browser*' e2e/browser
+stage browser         60 -      'make browser' src/dashboard 'src/watched*' 'crates/core/src/known*' 'crates/core/src/problem*' 'tests/browser*' e2e/browser
 stage histories      400 -      'make histories' e2e/histories e2e/dumps/{debian,image,pods,postgres/root,postgres/unpack}.sh \
   'crates/core/src/backup/postgres*' 'src/ops/backup/postgres*' "$archive"
 sampled stage twins   90 ci     'make twins' e2e/twins e2e/dumps/{image,pods,postgres/root,postgres/unpack}.sh 'crates/core/src/capacity*' "$archive"
@@ -88,7 +88,7 @@ sampled stage stand-ins 40 - 'e2e/suite.sh stand-ins' e2e/tests/cluster/stand_in
 stage admission      120 -      'e2e/suite.sh admission' "$harness" e2e/tests/cluster docs/metrics.md \
   crates/core/src/admission crates/core/src/checks crates/core/src/policy crates/webhook crates/cluster webhook-certs manifests
 stage commands       120 -      'e2e/suite.sh commands' "$harness" e2e/tests/cluster "$tasks" \
-  src/cli "$operations" src/known 'crates/core/src/request*' docs "$redis"
+  src/cli "$operations" 'crates/core/src/known*' 'crates/core/src/request*' docs "$redis"
 stage connections    100 -      'e2e/suite.sh connections' "$harness" 'e2e/tests/cluster/connections*' 'src/plumbing/connection*' \
   crates/cluster/src/exec.rs src/ops/history.rs src/ops/audit
 stage strategies      90 -      'e2e/suite.sh strategies' "$harness" e2e/tests/cluster/strategies.rs e2e/cluster/kubernetes \
@@ -128,7 +128,7 @@ stage volumes        150 -      'e2e/suite.sh volumes' "$harness" 'e2e/tests/*/v
   e2e/tests/cluster/admission.rs src/cli/replace.rs src/ops/replace.rs crates/core/src/request/replace.rs \
   'crates/core/src/lifecycle/upkeep/expansion*' 'crates/core/src/lifecycle/scenarios/replace*' crates/core/src/admission/volumes.rs e2e/cluster/addons
 sampled stage running-out 600 - 'e2e/suite.sh running-out' e2e/tests/cluster/running_out.rs 'e2e/tests/alone/notifications*' docs/{running-out,notifications}.md \
-  "$postgres" 'crates/core/src/capacity*' 'crates/core/src/notification*' 'src/servers/notify*' crates/core/src/lifecycle/scenarios/reserve.rs crates/controller/src/collect
+  "$postgres" 'crates/core/src/capacity*' 'crates/core/src/notification*' 'crates/core/src/problem*' 'src/watched*' 'src/servers/notify*' crates/core/src/lifecycle/scenarios/reserve.rs crates/controller/src/collect
 stage lost-node      130 ci     'e2e/suite.sh lost-node' e2e/tests/alone/{lost_primary,nodes}.rs "$incidents" "$postgres"
 sampled stage kubelet 180 - 'e2e/suite.sh kubelet' e2e/tests/alone/kubelet.rs 'src/plumbing/exec*' 'crates/cluster/src/'{exec,runner}'*' src/ops/backup/upload.rs 'src/ops/backup/postgres*' \
   'src/ops/exchange*'
@@ -138,7 +138,7 @@ stage tight          480 -      'e2e/suite.sh tight' "$harness" 'e2e/tests/alone
 sampled stage tight-exchanges 1080 - 'e2e/suite.sh tight-exchanges' 'e2e/tests/alone/tight*' e2e/cluster/addons "$postgres" "$exchange" \
   src/cli/migrate.rs
 stage installation   420 -      'e2e/suite.sh installation' "$harness" e2e/tests/alone crates/core/src/admission 'crates/webhook/src/server*' manifests
-stage manual         180 -      'e2e/suite.sh manual' "$harness" e2e/tests/alone/pages.rs docs src/cli "$operations" src/known "$redis"
+stage manual         180 -      'e2e/suite.sh manual' "$harness" e2e/tests/alone/pages.rs docs src/cli "$operations" 'crates/core/src/known*' "$redis"
 stage task-pages     180 -      'e2e/suite.sh task-pages' e2e/src/page.rs 'e2e/tests/cluster/task_pages*' e2e/tests/cluster/reader.rs \
   docs/tasks src/cli "$operations" "$postgres"
 sampled stage own-policy 540 - 'e2e/suite.sh own-policy' e2e/consul e2e/tests/cluster/{advice,own_policy,reader}.rs docs/tasks/write-a-policy.md \

@@ -13,7 +13,7 @@ rules:
 - apiGroups: [""]
   resources: [pods, configmaps]
   verbs: [get, list, watch]
-- apiGroups: [events.k8s.io]
+- apiGroups: ["", events.k8s.io]
   resources: [events]
   verbs: [list, watch]
 ---

@@ -9,16 +9,16 @@
 //! | `plumbing` | what several subcommands need |
 //! | `servers` | starts the processes of an installation |
 //! | `dashboard` | the web page that users run on their own machine |
-//! | `known` | what is known about a StatefulSet, for `guardian status` and the dashboard |
+//! | `watched` | the StatefulSets as watches show them, for the dashboard and the notifications |
 
 #[macro_use]
 mod plumbing;
 
 pub mod cli;
 mod dashboard;
-mod known;
 mod ops;
 mod servers;
+mod watched;
 
 pub use guardian_controller as controller;
 pub use guardian_webhook as webhook;

@@ -8,6 +8,8 @@
 //     exec at the kubelet, seen_to_exec that from when the controller saw it to when it sent the exec.
 //   - fleet/storm: containers of all namespaces but one end together. How many hooks ran at the same time, and how many failures are in the ledgers.
 //   - fleet/aside: meanwhile, restarts one after the other in the remaining namespace.
+//   - fleet/notify, with -notify, after fleet/idle and in place of the others: the list requests while nothing happens, and the time from a kill for
+//     lack of memory to its message.
 //   - fleet/busy, with -api-delay, in place of the others: the guardian has only the CPU that it requests. A drill of a real Redis, the time until
 //     a controller leads after the API server was away, and the restarts of the guardian's pods.
 //
@@ -16,6 +18,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"log"
@@ -44,6 +47,7 @@ type options struct {
 	hook        time.Duration
 	apiDelay    time.Duration
 	apiAway     time.Duration
+	notify      int
 }
 
 func main() {
@@ -63,6 +67,7 @@ func main() {
 	flag.DurationVar(&o.hook, "hook", 100*time.Millisecond, "how long a hook takes")
 	flag.DurationVar(&o.apiDelay, "api-delay", 0, "delay of each answer of the API server to the guardian; the pods then also report a role")
 	flag.DurationVar(&o.apiAway, "api-away", 10*time.Minute, "with -api-delay, how long the API server is silent")
+	flag.IntVar(&o.notify, "notify", 0, "turn notifications on, and measure this many of them")
 	flag.Parse()
 	if o.address == "" || o.namespaces < 2 || o.sets < o.namespaces {
 		log.Fatal("fleet: -address is needed, two namespaces at least, and a set for each: see -help")
@@ -87,7 +92,14 @@ type fleet struct {
 	began   time.Time
 }
 
-func (f *fleet) run(ctx context.Context) error {
+func (f *fleet) run(ctx context.Context) (err error) {
+	var messages <-chan string
+	if f.notify > 0 {
+		defer func() { err = errors.Join(err, f.turnNotificationsOff(context.Background())) }()
+		if messages, err = f.turnNotificationsOn(ctx); err != nil {
+			return fmt.Errorf("turn notifications on: %w", err)
+		}
+	}
 	if err := f.makeNodes(ctx); err != nil {
 		return fmt.Errorf("make nodes: %w", err)
 	}
@@ -103,6 +115,9 @@ func (f *fleet) run(ctx context.Context) error {
 	controller, err := findController()
 	if err != nil {
 		return err
+	}
+	if f.notify > 0 {
+		return f.measureNotifications(ctx, controller, messages)
 	}
 	if err := f.measureIdle(ctx, controller); err != nil {
 		return err

@@ -162,6 +162,11 @@ var (
 
 // patchStatus reports the container as running, for the first time or after a restart.
 func (f *fleet) patchStatus(ctx context.Context, namespace, name string, restarts int32) error {
+	return f.patchEnd(ctx, namespace, name, restarts, "Error")
+}
+
+// patchEnd is like patchStatus, with the reason for which the container has ended before.
+func (f *fleet) patchEnd(ctx context.Context, namespace, name string, restarts int32, reason string) error {
 	id, now := born.Add(1), meta.Now()
 	address, _ := addresses.LoadOrStore(namespace+"/"+name, fmt.Sprintf("10.200.%d.%d", id/250%250, id%250+1))
 	yes := true
@@ -172,7 +177,7 @@ func (f *fleet) patchStatus(ctx context.Context, namespace, name string, restart
 	}
 	if restarts > 0 {
 		container.LastTerminationState.Terminated = &core.ContainerStateTerminated{
-			ExitCode: 1, Reason: "Error", StartedAt: now, FinishedAt: now,
+			ExitCode: 1, Reason: reason, StartedAt: now, FinishedAt: now,
 		}
 	}
 	status := core.PodStatus{

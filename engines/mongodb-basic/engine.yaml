@@ -67,7 +67,7 @@ versions:
   released: a221921e67b3196459585076f6cd376218c544c7d0a3a82a735b6b3226b70c17
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
-- revision: "9513d9664b4c9972"
+- revision: "27256c9164e68569"
   corrects: a missing or failing program is an error, and never gives a wrong answer; mongosh sends no telemetry; it says beforehand that an image cannot be backed up, and does not start on the half-moved files of a restore
   worksBeside: [1, 2, 3, 4]
 with:

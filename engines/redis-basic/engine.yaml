@@ -88,7 +88,7 @@ versions:
   released: d94472a39c020b7caea4c5204e69f7be3a55710eef4979d4d4c47173c1223a0a
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
-- revision: "be6896df9cfecc49"
+- revision: "450acf7121b82f2a"
   corrects: a missing or failing program is an error, and never gives a wrong answer; it does not start on the half-moved files of a restore
   worksBeside: [1, 2, 3, 4]
 with:

@@ -51,7 +51,7 @@ versions:
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3, 4]
   harm: stops a switchover halfway if the image lacks setsid
-- revision: "ea7f1272c6a2ca1b"
+- revision: "2501e312c018c295"
   corrects: a missing or failing program is an error, and never gives a wrong answer; a switchover needs no setsid
   worksBeside: [1, 2, 3, 4, 5]
 findsUnreadyPodsSince: 2

@@ -41,7 +41,7 @@ versions:
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
   harm: skips its switchover without an error if the image lacks sed
-- revision: "943f3c8bf0a1e5a6"
+- revision: "2d05df8808e87bda"
   corrects: a missing or failing program is an error, and never gives a wrong answer
   worksBeside: [1, 2, 3, 4]
 with:

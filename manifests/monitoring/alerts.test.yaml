@@ -82,6 +82,17 @@ tests:
     eval_time: 35m
     exp_samples:
     - {labels: 'ALERTS{alertname="GuardianWebhookNotCalled",alertstate="firing",configuration="MutatingWebhookConfiguration",severity="critical"}', value: 1}
+- name: 'GuardianNotificationsFail: the delivery of the leader fails after half an hour'
+  interval: 1m
+  input_series:
+  - {series: 'guardian_notifications_failing{pod="a"}', values: '0+0x30 1+0x30'}
+  - {series: 'guardian_notifications_failing{pod="b"}', values: '0+0x60'}
+  promql_expr_test:
+  - {expr: 'ALERTS{alertname="GuardianNotificationsFail",alertstate="firing"}', eval_time: 34m, exp_samples: []}
+  - expr: 'ALERTS{alertname="GuardianNotificationsFail",alertstate="firing"}'
+    eval_time: 38m
+    exp_samples:
+    - {labels: 'ALERTS{alertname="GuardianNotificationsFail",alertstate="firing",severity="warning"}', value: 1}
 - name: 'GuardianWebhookFails: reviews are answered with 503 for ten minutes; before, with 400'
   interval: 1m
   input_series:

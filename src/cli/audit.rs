@@ -10,12 +10,11 @@ use serde_json::json;
 
 use super::flags::set_name;
 use super::output::Output;
-use crate::known;
 use crate::ops::audit::{self, Entry, Filter, Source};
-use crate::plumbing::approve;
 use crate::plumbing::connection::{Connection, runtime};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::now;
+use guardian_core::known;
 
 /// Show what the webhook decided, from the audit trail in its log
 ///
@@ -185,7 +184,7 @@ fn row(entry: &Entry) -> String {
     let namespace = if f.namespace.is_empty() || kind == "Namespace" { String::new() } else { format!("{}/", f.namespace) };
     let object = format!("{kind}{subresource} {namespace}{}", f.name);
     let mut said: Vec<String> = f.message.iter().chain(&f.warnings).cloned().collect();
-    if f.dry_run && f.name.starts_with(approve::PROBE_PREFIX) {
+    if f.dry_run && f.name.starts_with(guardian_core::names::PROBE_PREFIX) {
         said = vec!["a command of the guardian has tested whether the webhook is called".to_owned()];
     }
     if f.late {

@@ -16,12 +16,15 @@ use guardian_core::backup::steps;
 use crate::cli::flags::backup::{ClusterName, ProofFlags, RateLimit, StepFlags};
 use crate::cli::flags::target::Target;
 use crate::ops::backup::postgres::{direct, store};
+use crate::ops::backup::step::Settings;
 use crate::ops::backup::{self, create, restic};
 use crate::plumbing::connection::{Connection, runtime};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::isolation;
 use crate::plumbing::messages::printable;
 use crate::plumbing::new_claims;
+use crate::plumbing::set::Set;
+use guardian_core::backup::steps::{BACKUP, BASE, LOG};
 
 /// Back up a database with restic, and prove that the backups restore
 #[derive(Debug, clap::Subcommand)]
@@ -130,20 +133,37 @@ pub(super) enum Command {
     },
 }
 
+/// Runs a step that needs the server, and prints its result.
+async fn unless_shut_down(
+    set: &Set,
+    settings: &Settings,
+    step: &str,
+    work: impl Future<Output = Result<String, Failure>>,
+) -> Result<(), Failure> {
+    match settings.skip_if_shut_down(set, &[step]).await? {
+        Some(why) => print(&why),
+        None => print(&Box::pin(work).await?),
+    }
+    Ok(())
+}
+
 pub(super) fn run(command: &Command, connection: &Connection) -> Result<(), Failure> {
     match command {
         Command::Schedule(args) => schedule::run(args, connection),
         Command::Create { target, pod, cluster_name, rate_limit, step } => target.open(connection, async |set| {
             let cluster = cluster_name.of(&set.cluster);
-            print(&create::create(&set, &rate_limit.of(step), cluster.as_deref(), pod.as_deref()).await?);
-            Ok(())
+            let settings = rate_limit.of(step);
+            let work = create::create(&set, &settings, cluster.as_deref(), pod.as_deref());
+            unless_shut_down(&set, &settings, BACKUP, work).await
         }),
-        Command::Log { target, step } => {
-            target.open(connection, async |set| store::log(&set, &step.settings()).await.map(|summary| print(&summary)))
-        }
+        Command::Log { target, step } => target.open(connection, async |set| {
+            let settings = step.settings();
+            unless_shut_down(&set, &settings, LOG, store::log(&set, &settings)).await
+        }),
         Command::Base { target, if_due, weekly, rate_limit, step } => target.open(connection, async |set| {
             let schedule = if_due.as_deref().map(|times| BaseSchedule { times, is_weekly: *weekly });
-            store::base(&set, &rate_limit.of(step), schedule).await.map(|summary| print(&summary))
+            let settings = rate_limit.of(step);
+            unless_shut_down(&set, &settings, BASE, store::base(&set, &settings, schedule)).await
         }),
         Command::Prove { target, proof, step } => {
             target.open(connection, async |set| proof.proof().run(&set, &step.settings(), print).await)

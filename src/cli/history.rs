@@ -11,12 +11,12 @@ use super::flags::target::Target;
 use super::output::Output;
 use super::output::records::{HEADINGS, cells};
 use super::output::table::{self, or_dash};
-use crate::known::{Operation, time};
 use crate::ops::history;
 use crate::plumbing::cluster::Cluster;
 use crate::plumbing::connection::Connection;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::printable;
+use guardian_core::known::{Operation, time};
 
 /// Show what happened to a StatefulSet, and what the guardian did about it
 ///

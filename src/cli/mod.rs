@@ -38,7 +38,7 @@ mod shed;
 mod shutdown;
 mod snapshot;
 mod start;
-mod status;
+pub(crate) mod status;
 mod unguard;
 mod update;
 mod webhook;

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use super::flags::duration;
-use crate::known;
 use crate::ops::shed::Shed;
 use crate::plumbing::connection::Connection;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::dry;
+use guardian_core::known;
 
 /// Take a pod out of its Services for a while
 ///

@@ -9,10 +9,10 @@ use serde_json::json;
 use super::flags::target::Target;
 use super::output::table::{self, or_dash};
 use super::output::{Output, stdout};
-use crate::known::{of_snapshot, time};
 use crate::ops::snapshot;
 use crate::plumbing::connection::Connection;
 use crate::plumbing::failure::Failure;
+use guardian_core::known::{of_snapshot, time};
 
 /// Take snapshots of a StatefulSet's volumes
 ///

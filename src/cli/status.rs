@@ -4,6 +4,7 @@ use std::io::{self, Write};
 use std::process::ExitCode;
 
 use guardian_core::ledger::{Hold, Snapshot, Window};
+use guardian_core::problem::Entry;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
@@ -11,11 +12,11 @@ use super::flags::set_name;
 use super::output::Output;
 use super::output::paragraph::with_commands;
 use super::output::table::{self, or_dash};
-use crate::known::{self, Member, Operation, SetSummary, Task};
 use crate::ops::status::{self, Status};
 use crate::plumbing::connection::Connection;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::now;
+use guardian_core::known::{self, Member, Operation, SetSummary, Task};
 
 /// Show the state of StatefulSets and their pods
 ///
@@ -95,25 +96,42 @@ fn text(out: &mut impl Write, args: &Args, sets: &[SetSummary], problems: &[Stri
     let rows: Vec<[String; 6]> = sets.iter().map(cells).collect();
     table::write_fitted(out, ["NAMESPACE", "SET", "STATE", "READY", "POLICY", "LAST FAILURE"], &rows)?;
     section(out, ["NAMESPACE", "SET", "WRITTEN", "IN FORCE"], sets.iter().filter(|_| args.revisions).map(revision_cells))?;
-    sets.iter().try_for_each(|set| if args.set.is_some() { details(out, set) } else { write_problems(out, set, &[]) })
+    sets.iter().try_for_each(|set| if args.set.is_some() { details(out, set) } else { write_problems(out, set, &[], now()) })
 }
 
-/// Writes what needs attention, except for the holds of these operations, which are shown with them.
-fn write_problems(out: &mut impl Write, set: &SetSummary, operations: &[Operation]) -> io::Result<()> {
+/// Writes its problems, and what else waits. The holds of these operations are left out, because they are shown with them.
+pub(crate) fn write_problems(out: &mut impl Write, set: &SetSummary, operations: &[Operation], now: Timestamp) -> io::Result<()> {
     let whose = if set.guard.hold.is_some() { "" } else { " with its namespace" };
     let on_hold = set.hold().map(|reason| format!("on hold{whose}: {reason}"));
-    let holds = set.other_holds(operations).into_iter().filter(|hold| hold.reason != "OnHold" || on_hold.is_none());
-    let holds: Vec<String> = holds.map(hold_text).collect();
-    let troubles = set.troubles(now()).into_iter().filter(|trouble| set.holds().iter().all(|hold| hold.why != *trouble));
-    let because = Some(set.because()).filter(|because| !because.is_empty());
-    let all = on_hold.into_iter().chain(troubles).chain(holds).chain(set.overdue_backups(now())).chain(because);
-    paragraphs(out, &format!("{}/{}", set.namespace.name, set.name()), all)
+    let problems = set.problems(now);
+    let entries = Entry::all(problems.iter().filter(|problem| !set.is_told_by(operations, problem)));
+    let harmless = set.harmless_holds(operations).into_iter().filter(|hold| hold.reason != "OnHold" || on_hold.is_none());
+    let is_listed = |text: &String| problems.iter().any(|problem| problem.details == *text);
+    let because = Some(set.because()).filter(|because| !because.is_empty() && !is_listed(because));
+    let others: Vec<String> = harmless.map(Hold::describe).chain(because).collect();
+    if on_hold.is_some() || !entries.is_empty() || !others.is_empty() {
+        writeln!(out, "\n{}/{}", set.namespace.name, set.name())?;
+    }
+    on_hold.iter().try_for_each(|text| write_item(out, 2, text))?;
+    entries.iter().try_for_each(|entry| write_entry(out, entry))?;
+    others.iter().try_for_each(|text| write_item(out, 2, text))
+}
+
+/// A cause, with its consequences below it.
+fn write_entry(out: &mut impl Write, entry: &Entry<'_>) -> io::Result<()> {
+    entry.causes.iter().try_for_each(|cause| write_item(out, 2, &cause.details))?;
+    entry.consequences.iter().try_for_each(|consequence| write_item(out, 4, &consequence.details))?;
+    entry.meaning().iter().try_for_each(|meaning| writeln!(out, "    {}", with_commands(meaning, 4)))
+}
+
+fn write_item(out: &mut impl Write, indent: usize, text: &str) -> io::Result<()> {
+    writeln!(out, "{:indent$}- {}", "", with_commands(text, indent + 2))
 }
 
 /// The problems of a StatefulSet, what is done with it, and then its pods and the rest.
 fn details(out: &mut impl Write, set: &SetSummary) -> io::Result<()> {
     let operations = set.operations();
-    write_problems(out, set, &operations)?;
+    write_problems(out, set, &operations, now())?;
     for operation in &operations {
         let since = operation.since.map(|since| format!(", since {}", known::time(since))).unwrap_or_default();
         let hold = set.holds().iter().find(|hold| hold.scenario == operation.name);
@@ -139,7 +157,7 @@ fn paragraphs(out: &mut impl Write, heading: &str, texts: impl IntoIterator<Item
     if texts.peek().is_some() {
         writeln!(out, "\n{heading}")?;
     }
-    texts.try_for_each(|text| writeln!(out, "  - {}", with_commands(&text, 4)))
+    texts.try_for_each(|text| write_item(out, 2, &text))
 }
 
 /// A table after an empty line, unless it has no rows.
@@ -211,8 +229,4 @@ fn backup_cells(job: &Task<'_>) -> [String; 5] {
 fn snapshot_cells(snapshot: &Snapshot) -> [String; 5] {
     let [volumes, frozen, problems] = known::of_snapshot(snapshot);
     [snapshot.name.clone(), known::time(snapshot.asked), volumes, frozen, problems]
-}
-
-fn hold_text(hold: &Hold) -> String {
-    format!("{} since {}: {}", hold.reason, known::time(hold.since), hold.why)
 }

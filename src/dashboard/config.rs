@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use guardian_cluster::clock::Clock;
 
+use crate::watched::Scope;
+
 /// Settings of the dashboard.
 pub(crate) struct Config {
     /// The namespaces to show.
@@ -15,22 +17,3 @@ pub(crate) struct Config {
     /// The clock.
     pub(crate) clock: Clock,
 }
-
-/// The namespaces to show.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Scope {
-    /// One namespace.
-    Namespace(String),
-    /// Every enabled namespace.
-    Enabled,
-}
-
-impl Scope {
-    /// Whether it contains this namespace.
-    pub(super) fn shows(&self, namespace: &str) -> bool {
-        matches!(self, Self::Enabled) || matches!(self, Self::Namespace(name) if name == namespace)
-    }
-}
-
-/// Namespace and name of a StatefulSet.
-pub(super) type Key = (String, String);

@@ -4,9 +4,8 @@
 //! | module | what it does |
 //! |---|---|
 //! | `config` | what is shown, and how |
-//! | `watch` | watches the cluster with the caller's permissions |
 //! | `samples`, `exposition` | read the controller's `/metrics` and keep the last 60 values of each series |
-//! | `view` | combines all of that into one value, from which every page is made |
+//! | `view` | combines those and the watched StatefulSets into one value, from which every page is made |
 //! | `page` | the pages: pure functions from a view to HTML |
 //! | `serve`, `site`, `routes` | connections, what all of them share, and which client may see which page |
 //! | `live` | sends changes to the viewers |
@@ -20,7 +19,6 @@ mod samples;
 mod serve;
 mod site;
 mod view;
-mod watch;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -32,10 +30,11 @@ use tokio_util::sync::CancellationToken;
 
 use samples::Samples;
 use site::Site;
-use view::Builder;
-use watch::Watched;
+use view::View;
 
-pub(crate) use config::{Config, Scope};
+use crate::watched::{Reader, Summaries, Watched};
+
+pub(crate) use config::Config;
 pub(crate) use site::Secret;
 
 /// Minimum time between two views, and so between two updates of a page.
@@ -43,9 +42,10 @@ const PAUSE: Duration = Duration::from_secs(1);
 
 /// Serves the pages on `listener` until `shutdown`, to clients that know `secret`.
 pub(crate) async fn run(client: Client, config: Config, listener: TcpListener, secret: Secret, shutdown: CancellationToken) {
-    let (watched, mut changes) = Watched::start(&client, &config);
+    let (watched, mut changes) =
+        Watched::start(&client, &config.scope, &config.installation, Reader::Dashboard, config.clock.clone());
     let samples = Arc::new(Samples::new(client, &config));
-    let (sender, views) = tokio::sync::watch::channel(Arc::new(view::View::empty(&config.scope)));
+    let (sender, views) = tokio::sync::watch::channel(Arc::new(View::empty(&config.scope)));
     let watching = async {
         while changes.next().await.is_some() {
             watched.changed.notify_one();
@@ -59,11 +59,11 @@ pub(crate) async fn run(client: Client, config: Config, listener: TcpListener, s
         }
     };
     let viewing = async {
-        let mut builder = Builder::default();
+        let mut summaries = Summaries::default();
         loop {
             // Created before the view is built, so that changes in the meantime lead to another view.
             let changed = watched.changed.notified();
-            sender.send_replace(Arc::new(builder.build(&config.scope, &watched, &samples, config.clock.now())));
+            sender.send_replace(Arc::new(View::of(&mut summaries, &config.scope, &watched, &samples, config.clock.now())));
             tokio::join!(changed, tokio::time::sleep(PAUSE));
         }
     };

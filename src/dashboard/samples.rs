@@ -18,8 +18,9 @@ use kube::client::Body;
 use kube::{Api, Client};
 use serde_json::json;
 
-use super::config::{Config, Key, Scope};
+use super::config::Config;
 use super::exposition::{self, Family, Sample};
+use crate::watched::{Key, Scope};
 
 /// Samples kept per series: 15 minutes with the default interval of 15 s.
 pub(super) const POINTS: usize = 60;

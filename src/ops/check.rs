@@ -21,14 +21,15 @@ mod set;
 
 use configurations::Configurations;
 use guardian_core::finding::{Finding, Severity};
+use guardian_core::notification::Health;
 pub(crate) use programs::needs_busybox;
 use result::unread;
 pub(crate) use result::{Check, State};
 pub(crate) use set::{against, approved_policies, check as of_sets, examine};
 
-use crate::known::Namespace;
 use crate::plumbing::cluster::Cluster;
-use crate::plumbing::{now, schedules};
+use crate::plumbing::{alarm, now, schedules};
+use guardian_core::known::Namespace;
 
 /// What keeps the guardian from working in these namespaces, for other commands. Nothing if there is no guardian in that namespace, or if the
 /// caller may not see it.
@@ -52,6 +53,8 @@ pub(crate) async fn of_installation(cluster: &Cluster, webhooks: &str, namespace
     let (configurations, installation) = (Configurations::read(cluster, webhooks).await, &cluster.installation);
     let mut checks = installation::check(cluster, installation, &configurations).await;
     checks.extend(certificates::check(&configurations, now()));
+    // The webhook is tested again below.
+    checks.extend(alarm::findings(cluster).await.into_iter().filter(|found| found.rule == Health::DELIVERY));
     let namespaces = match namespace {
         Some(namespace) => cluster.namespace(namespace).await.map(|namespace| vec![namespace]),
         None => cluster.enabled().await,

@@ -8,10 +8,11 @@ use guardian_cluster::clock::Clock;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
-use crate::dashboard::{self, Config, Scope, Secret};
+use crate::dashboard::{self, Config, Secret};
 use crate::plumbing::cluster::Cluster;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::signals::Signals;
+use crate::watched::Scope;
 
 /// Shows one namespace, or every enabled one, and reads metrics at the interval `every`. `listening` gets the page's secret address.
 pub(crate) async fn serve(

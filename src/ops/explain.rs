@@ -12,10 +12,10 @@ use kube::ResourceExt as _;
 use serde_json::json;
 
 use super::inject::{Manifests, applied, set_in};
-use crate::known;
 use crate::plumbing::cluster::{self, Cluster};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::manifests::{self, Found, stored};
+use guardian_core::known;
 
 /// A StatefulSet and its state.
 pub(crate) struct Explained {

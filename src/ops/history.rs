@@ -10,10 +10,10 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::runtime::{WatchStreamExt as _, watcher};
 
 use super::status;
-use crate::known::Operation;
 use crate::plumbing::cluster::Cluster;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::ledger::parse;
+use guardian_core::known::Operation;
 
 /// The ledger, and the operations in progress as `guardian status` describes them, as far as the caller may read enough for that.
 pub(crate) async fn read(cluster: &Cluster, namespace: &str, set: &str) -> Result<(Ledger, Vec<Operation>), Failure> {

@@ -10,9 +10,9 @@ use guardian_core::rehearse::{self, Options, Rehearsal, Replayed, Report};
 use guardian_objects::{ConfigMap, Object, StatefulSet, of_kind};
 
 use super::inject::{Manifests, applied};
-use crate::known;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::manifests::{self, stored, the_set};
+use guardian_core::known;
 
 /// Simulates one scenario. `set` names the StatefulSet, if there are several.
 pub(crate) fn scenario(manifests: &Manifests, set: Option<&str>, options: &Options) -> Result<Report, Failure> {

@@ -16,11 +16,11 @@ use kube::api::LogParams;
 use tokio::time::timeout;
 
 use super::check;
-use crate::known::{self, Namespace, SetSummary, StoredLedger};
 use crate::plumbing::cluster::Cluster;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::Progress;
-use crate::plumbing::{now, schedules};
+use crate::plumbing::{alarm, now, schedules};
+use guardian_core::known::{self, Namespace, PodSummary, SetSummary, StoredLedger};
 
 /// The logs of this many pods of a StatefulSet are read. A node that is down does not answer.
 const MOST_LOGS: usize = 3;
@@ -47,6 +47,8 @@ pub(crate) async fn read(
     let (approvals, unknown) = cluster.approvals().await?;
     let mut status = Status { sets: Vec::new(), problems: Vec::from_iter(unknown) };
     status.problems.extend(check::failures(cluster, webhooks, &namespaces).await);
+    let of_alarm = alarm::findings(cluster).await.into_iter();
+    status.problems.extend(of_alarm.map(|found| format!("{}: {}; {}", found.subject, found.message, found.remedy)));
     let names = Vec::from_iter(namespaces.iter().map(|namespace| namespace.name.as_str()));
     let harmful =
         schedules::harmful_proofs(cluster, &names, set).await.into_iter().filter(|found| found.severity == Severity::Error);
@@ -122,8 +124,10 @@ pub(crate) async fn of_namespace(
     };
     let policies = cluster.policies(&namespace.name, approvals).await?;
     let pods = cluster.pods(&namespace.name).await?;
-    let complaints = if pods.iter().any(known::is_vague) { cluster.complaints(&namespace.name).await } else { BTreeMap::new() };
-    let pods = known::by_set(&pods, &complaints);
+    let pods: Vec<Arc<PodSummary>> = pods.iter().filter_map(PodSummary::of).map(Arc::new).collect();
+    let complaints =
+        if pods.iter().any(|pod| pod.is_vague) { cluster.complaints(&namespace.name).await } else { BTreeMap::new() };
+    let pods = known::by_set(pods, &complaints);
     let ledgers: BTreeMap<String, ConfigMap> =
         cluster.ledgers(&namespace.name).await?.into_iter().map(|map| (map.name_any(), map)).collect();
     // A viewer need not have the right to list them.

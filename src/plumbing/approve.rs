@@ -21,9 +21,6 @@ use crate::plumbing::failure::Failure;
 use crate::plumbing::now;
 use crate::plumbing::wait::{Found, Wait};
 
-/// The beginning of the name of the invalid policy whose refusal shows that the webhook is called.
-pub(crate) const PROBE_PREFIX: &str = "guardian-probe-";
-
 /// The label of a namespace takes about a second to take effect in the API server.
 const LABEL: Wait = Wait::within(Duration::from_secs(10)).every(Duration::from_millis(200));
 /// After this time, a message says what the command is waiting for.
@@ -76,7 +73,7 @@ pub(crate) async fn approve<'s>(cluster: &Cluster, namespace: &str, policies: &[
 /// Submits an invalid policy, which the webhook must reject. It is a dry run, so nothing is ever stored.
 pub(crate) async fn submit_invalid_policy(cluster: &Cluster, namespace: &str) -> Result<(), Failure> {
     let metadata = ObjectMeta {
-        generate_name: Some(PROBE_PREFIX.to_owned()),
+        generate_name: Some(names::PROBE_PREFIX.to_owned()),
         labels: Some(entries([(names::POLICY, "true")])),
         ..ObjectMeta::default()
     };

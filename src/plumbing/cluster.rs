@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 
 use guardian_cluster::DEADLINE;
+use guardian_cluster::event;
 use guardian_cluster::ledger::LEDGER;
 use guardian_core::names;
 use guardian_core::policy::{self, Approvals};
@@ -26,7 +27,7 @@ use serde_json::Value;
 
 use super::failure::Failure;
 use super::now;
-use crate::known::{self, Namespace, Policies};
+use guardian_core::known::{self, Namespace, Policies};
 
 /// Objects per page of a list. With 20 kB per StatefulSet, a response has 10 MB.
 const PAGE: u32 = 500;
@@ -167,7 +168,7 @@ impl Cluster {
         let api: Api<core::Namespace> = Api::all(self.client.clone());
         let found = call(format!("read the namespace {name}"), api.get_metadata_opt(name)).await?;
         if let Some(found) = &found {
-            return Ok(Namespace::from(found));
+            return Ok(Namespace::from(&found.metadata));
         }
         let all = self.namespace_names().await.unwrap_or_default();
         Err(format!("there is no namespace {name}{}", suggestion(name, all.iter().map(String::as_str))).into())
@@ -185,7 +186,7 @@ impl Cluster {
         let enabled = ListParams::default().labels(&format!("{}=true", names::ENABLED));
         let found = call("list the namespaces", api.list_metadata(&enabled)).await?;
         let staying = found.items.iter().filter(|namespace| namespace.metadata.deletion_timestamp.is_none());
-        let mut namespaces: Vec<Namespace> = staying.map(Namespace::from).collect();
+        let mut namespaces: Vec<Namespace> = staying.map(|namespace| Namespace::from(&namespace.metadata)).collect();
         namespaces.sort_by(|a, b| a.name.cmp(&b.name));
         Ok(namespaces)
     }
@@ -356,17 +357,18 @@ impl Cluster {
 
     /// Why Kubernetes could not create a pod, by the name of its StatefulSet, as far as the caller may read Events. They are kept for an hour.
     pub(crate) async fn refusals(&self, namespace: &str) -> BTreeMap<String, String> {
-        let refused = ListParams::default().fields("involvedObject.kind=StatefulSet,reason=FailedCreate");
-        let mut events: Vec<Event> = self.list("Events", namespace, &refused).await.unwrap_or_default();
-        events.sort_by_key(|event| event.last_timestamp.as_ref().map(|time| time.0));
-        let refusals = events.into_iter().filter_map(|event| Some((event.involved_object.name?, event.message?)));
-        refusals.collect()
+        let refusals = event::refusals(&self.events(namespace, event::REFUSALS).await);
+        refusals.into_iter().map(|((_, set), why)| (set, why)).collect()
     }
 
     /// What keeps pods from starting, by their UID, as far as the caller may read Events.
     pub(crate) async fn complaints(&self, namespace: &str) -> BTreeMap<String, String> {
-        let warnings = ListParams::default().fields("involvedObject.kind=Pod,type=Warning");
-        known::complaints(&self.list("Events", namespace, &warnings).await.unwrap_or_default())
+        event::complaints(&self.events(namespace, event::POD_WARNINGS).await)
+    }
+
+    async fn events(&self, namespace: &str, fields: &str) -> Vec<event::Digest> {
+        let events: Vec<Event> = self.list("Events", namespace, &ListParams::default().fields(fields)).await.unwrap_or_default();
+        events.into_iter().map(event::Digest::from).collect()
     }
 
     /// The ConfigMaps with the ledgers of a namespace.

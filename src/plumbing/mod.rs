@@ -8,7 +8,7 @@
 //! | `namespace`, `approve` | enable a namespace, and approve its policies |
 //! | `restart`, `removal` | restart one pod at a time, also to remove the guardian's part |
 //! | `in_force` | which policies are approved, also for a tenant |
-//! | `outage` | whether the controller is down |
+//! | `outage`, `alarm` | whether the controller is down, and whether its notifications arrive |
 //! | `wait` | how to wait for something |
 //! | `runner`, `exec` | a command in a pod, with the runner and without it |
 //! | `copy`, `sandbox`, `isolation` | the facts from which the core plans a copy of a StatefulSet, its temporary namespace, and the test that it is isolated |
@@ -20,6 +20,7 @@
 #[macro_use]
 pub(crate) mod messages;
 
+pub(crate) mod alarm;
 pub(crate) mod approve;
 pub(crate) mod cluster;
 pub(crate) mod connection;

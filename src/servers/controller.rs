@@ -19,8 +19,10 @@ use crate::servers::notify;
 /// Runs the controller until it is stopped. `identity` is its name in the Lease and in Events.
 /// `notifications` is the folder of the Secret with the addresses that are told of problems.
 pub(crate) fn run(process: &Process<'_>, identity: &str, notifications: Option<&Path>) -> Result<(), Failure> {
+    let registry = Registry::new();
+    let failing = notifications.map(|_| notify::failing_metric(&registry)).transpose().map_err(|error| error.to_string())?;
     super::run(process, Retries::Caller, |client, shutdown| {
-        if let Some(secret) = notifications {
+        if let Some((secret, failing)) = notifications.zip(failing) {
             let cluster = Cluster {
                 client: client.clone(),
                 name: ClusterTitle::Address(String::new()),
@@ -32,10 +34,10 @@ pub(crate) fn run(process: &Process<'_>, identity: &str, notifications: Option<&
             let stop = shutdown.clone();
             // Parsing all policies takes a while, and the runtime may have only one thread.
             std::thread::spawn(move || {
-                runtime.block_on(stop.run_until_cancelled(Box::pin(notify::run(cluster, identity, secret))))
+                runtime.block_on(stop.run_until_cancelled(Box::pin(notify::run(cluster, identity, secret, failing))))
             });
         }
-        control(client, process, identity, shutdown)
+        control(client, process, identity, registry, shutdown)
     })
 }
 
@@ -43,9 +45,9 @@ async fn control(
     client: kube::Client,
     process: &Process<'_>,
     identity: &str,
+    registry: Registry,
     shutdown: CancellationToken,
 ) -> Result<(), Failure> {
-    let registry = Registry::new();
     let term = Arc::new(ArcSwap::from_pointee(Term::new()));
     let served = Arc::clone(&term);
     let probe = Probe::new(registry.clone()).also(move || served.load().text());

@@ -24,7 +24,7 @@ mod starting;
 mod stopping;
 
 pub use around::{Budget, Namespace, Node, Service};
-pub use claim::{Claim, claimants};
+pub use claim::{Claim, StorageClass, claimants};
 use guardian_core::capacity::LastWords;
 use guardian_core::ledger::{Record, Rest, Verdict};
 use guardian_core::lifecycle::{self, ContainerSpec, Departed, Requirements};

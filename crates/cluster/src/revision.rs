@@ -1,10 +1,8 @@
 //! ControllerRevisions, in which Kubernetes keeps the templates of a StatefulSet.
 
 use guardian_objects::PodTemplate;
+pub use guardian_objects::names::REVISION;
 use serde_json::Value;
-
-/// Label of a StatefulSet's pods with the name of their ControllerRevision.
-pub const REVISION: &str = "controller-revision-hash";
 
 /// The template in a ControllerRevision, which is a patch that replaces it.
 pub fn template(mut patch: Value) -> Option<PodTemplate> {

@@ -17,7 +17,7 @@ use guardian_cluster::errors;
 use guardian_cluster::guard::Guard;
 use guardian_cluster::marks;
 use guardian_cluster::mutex::Mutex;
-use guardian_cluster::observed::{Budget, Claim, Namespace, Node, Pod, Service, StatefulSet, Stopping};
+use guardian_cluster::observed::{Budget, Claim, Namespace, Node, Pod, Service, StatefulSet, Stopping, StorageClass};
 use guardian_cluster::policies::{self, WatchedPolicies};
 use guardian_cluster::set_key::SetKey;
 use guardian_cluster::watch::{all, events, labelled, quiet, touched};
@@ -48,6 +48,7 @@ pub(super) struct Cluster {
     pods: Store<Pod>,
     waiting: Store<Lease>,
     claims: Store<Claim>,
+    classes: Store<StorageClass>,
     budgets: Store<Budget>,
     services: Store<Service>,
     announcements: Store<ConfigMap>,
@@ -76,6 +77,7 @@ pub(super) struct Writers {
     pods: Writer<Pod>,
     waiting: Writer<Lease>,
     claims: Writer<Claim>,
+    classes: Writer<StorageClass>,
     budgets: Writer<Budget>,
     services: Writer<Service>,
     announcements: Writer<ConfigMap>,
@@ -93,6 +95,7 @@ impl Cluster {
             pods: writers.pods.as_reader(),
             waiting: writers.waiting.as_reader(),
             claims: writers.claims.as_reader(),
+            classes: writers.classes.as_reader(),
             budgets: writers.budgets.as_reader(),
             services: writers.services.as_reader(),
             announcements: writers.announcements.as_reader(),
@@ -166,6 +169,9 @@ impl Cluster {
             stream::iter(keys.collect::<Vec<_>>())
         });
 
+        // They only choose the advice for a full volume, so nothing waits until they are listed.
+        let classes = keep(events(Api::<StorageClass>::all(client.clone()), all()), writers.classes, "StorageClasses", |_| None);
+
         let budgets = events(Api::<Budget>::all(client.clone()), all()).modify(Budget::slim);
         let budgets = keep(budgets, writers.budgets, "PodDisruptionBudgets", |budget| budget.metadata.namespace.clone());
 
@@ -204,7 +210,7 @@ impl Cluster {
 
         let whole = stream::select_all([namespaces, budgets, services, policies.boxed(), approvals.boxed()]);
         let whole = whole.flat_map(move |namespace| stream::iter(self.sets_of(&namespace)));
-        stream::select_all([sets, pods, claims.boxed(), waiting, announcements, nodes, whole.boxed()])
+        stream::select_all([sets, pods, claims.boxed(), waiting, announcements, nodes, classes, whole.boxed()])
     }
 
     /// A StatefulSet with its pods and runs. `None` if its namespace is not enabled or there is nothing to do.
@@ -242,6 +248,7 @@ impl Cluster {
             departed,
             volumes: set.volumes(|name| self.claims.get(&key.beside(name))),
             disks: set.disks(|name| self.claims.get(&key.beside(name))),
+            storage: self.storage(set, &key),
             watched: self.began,
             hand_overs: hand_overs.filter_map(|lease| hand_over::eviction(lease)).collect(),
             scale_in: waiting.iter().find_map(|lease| hand_over::scale_in(lease, &observed.uid, set.metadata.generation)),
@@ -254,6 +261,12 @@ impl Cluster {
             set: observed,
             ..Observed::default()
         })
+    }
+
+    fn storage(&self, set: &StatefulSet, key: &SetKey) -> BTreeMap<(u32, String), lifecycle::Storage> {
+        let can_expand = |class: &str| Some(self.classes.get(&ObjectRef::new(class))?.allow_volume_expansion == Some(true));
+        let of_claim = |claim: &str| self.claims.get(&key.beside(claim))?.storage(can_expand);
+        set.claim_names().into_iter().filter_map(|(volume, claim)| Some((volume, of_claim(&claim)?))).collect()
     }
 
     /// When the backups of a StatefulSet are due, if their manifests say so.

@@ -53,7 +53,7 @@ use serde_json::Value;
 
 use names::{JOIN, LEAVE, REINIT};
 
-pub use capacity::{Capacity, MemoryUse, PodUse, Reserve, ReserveState, VolumeUse};
+pub use capacity::{Capacity, MemoryUse, Place, PodUse, Reserve, ReserveState, VolumeUse};
 pub use content::{Content, Fingerprint, GoodBackup, Load, Suspicion};
 pub use data::{DataLoss, EarlierData, KnownData, MemberData};
 pub use episode::{Episode, Run, Scope};

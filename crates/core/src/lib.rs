@@ -16,7 +16,8 @@
 //! | `stop`, `role`, `metric`, `probe` | why pods stop, which role each has, and what commands in them measure |
 //! | `capacity`, `priority` | whether disk space or memory is running out, and the PriorityClass of guarded databases |
 //! | `persistence` | whether data outlives its pod |
-//! | `notification` | which problems the controller posts, and when |
+//! | `known`, `problem` | what `status`, the dashboard and the chat show of a StatefulSet, and the list of its problems |
+//! | `notification` | when the controller posts a problem, and in which words and format |
 //! | `pinned` | selectors of Services that choose one pod, and how they are moved to a role |
 //! | `switching` | the selector of a Service during a switchover |
 //! | `guard_status`, `pending`, `reason` | what people are told: how a StatefulSet is guarded, what waits, and why |
@@ -44,6 +45,7 @@ pub mod failed_start;
 pub mod finding;
 pub mod guard_status;
 pub mod image_programs;
+pub mod known;
 pub mod ledger;
 pub mod lifecycle;
 pub mod lint;
@@ -55,6 +57,7 @@ pub mod pinned;
 pub mod policy;
 pub mod priority;
 pub mod probe;
+pub mod problem;
 pub mod reason;
 pub mod recognition;
 pub mod rehearse;

@@ -171,7 +171,7 @@ reasons! {
         RoleOutdated,
         /// The database does not accept writes.
         NoWrites,
-        /// The database refuses the login of the write check, so it is unknown whether it accepts writes.
+        /// The database refuses the login of the write check or has no free connection, so it is unknown whether it accepts writes.
         LoginFailed,
         /// The primary is lost, and no pod can take over.
         NoFailover,

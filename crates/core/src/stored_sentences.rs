@@ -52,6 +52,18 @@ pub(crate) fn says_login_was_refused(output: &str) -> bool {
     output.contains("cannot log in")
 }
 
+/// Whether the output of a write check quotes PostgreSQL, MySQL or Redis with the error for a server that has no free connection.
+pub(crate) fn says_connections_are_used_up(output: &str) -> bool {
+    let errors = ["too many clients", "remaining connection slots", "too many connections", "max number of clients"];
+    let output = output.to_lowercase();
+    errors.iter().any(|error| output.contains(error))
+}
+
+/// Whether the command `reserve` says that it has made the database read-only.
+pub(crate) fn says_read_only(printed: &str) -> bool {
+    printed.contains("read-only")
+}
+
 /// The webhooks of released versions tell only in their message which key of a policy they reject.
 #[must_use]
 pub fn names_newer_key(rejection: &str) -> bool {

@@ -44,7 +44,11 @@ pub const POD_INDEX: &str = "apps.kubernetes.io/pod-index";
 /// Template annotation with which `kubectl rollout restart` and `guardian guard` restart the pods.
 pub const RESTARTED_AT: &str = "kubectl.kubernetes.io/restartedAt";
 /// Labels that differ between the pods of one StatefulSet.
-pub const PER_POD: [&str; 5] = [POD_NAME, POD_INDEX, "controller-revision-hash", ROLE, SERVING];
+pub const PER_POD: [&str; 5] = [POD_NAME, POD_INDEX, REVISION, ROLE, SERVING];
+/// Label of a StatefulSet's pods with the name of their ControllerRevision.
+pub const REVISION: &str = "controller-revision-hash";
+/// The beginning of the name of the invalid policy whose dry run tests whether the API server calls the webhook.
+pub const PROBE_PREFIX: &str = "guardian-probe-";
 /// Pod annotation: until when the Services of `traffic` send nothing to the pod, and why: `2026-11-21T12:00:00Z too many connections`.
 pub const SHED: &str = "stateful-guardian.io/shed";
 /// Template annotation: the record of what was written, with the previous values.

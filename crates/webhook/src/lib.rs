@@ -25,6 +25,7 @@ use denials::Denials;
 use futures::future::BoxFuture;
 use guardian_cluster::registered::{counters, histograms};
 use guardian_core::admission::{self, ClusterFacts, Reason, Review, Settings, Verb, Verdict};
+use guardian_core::names;
 use guardian_core::policy::Approval;
 use hyper::StatusCode;
 use hyper::body::Bytes;
@@ -165,6 +166,10 @@ impl Webhook {
     }
 
     fn record(&self, review: &Review<'_>, verdict: &Verdict, now: Timestamp, started: Instant, is_late: bool) {
+        // The controller tests the webhook every minute. That would bury the requests of people in the audit trail.
+        if review.dry_run && names::is_controller(&review.user) && review.name.starts_with(names::PROBE_PREFIX) {
+            return;
+        }
         let took = started.elapsed();
         let decision = audit::decision(&verdict.decision);
         self.requests.with_label_values(&[decision, &format!("{:?}", verdict.reason)]).inc();

@@ -20,6 +20,13 @@ link() {
   sql "$1" -e 'start replica'
 }
 
+# MariaDB cannot read its binary log beyond an event that is larger than max_allowed_packet. `packet_limit` gets the earlier value.
+write_unreadable_event() {
+  packet_limit=$(sql leader -e 'select @@max_allowed_packet')
+  sql leader -e "create table shop.wide (a longblob); insert into shop.wide values ('')"
+  sql leader -e "set binlog_format = row; update shop.wide set a = repeat('a', 5e6); drop table shop.wide; set global max_allowed_packet = 1048576"
+}
+
 check_position() {
   local file offset
   install leader new-secret
@@ -30,15 +37,11 @@ check_position() {
   with GUARDIAN_REPLACE=true -- task leader load < positioned
   expect leader 'select item from shop.orders' first
 
-  # MariaDB cannot read its binary log beyond an event that is larger than max_allowed_packet.
-  local limit
-  limit=$(sql leader -e 'select @@max_allowed_packet')
-  sql leader -e "create table shop.wide (a longblob); insert into shop.wide values ('')"
-  sql leader -e "set binlog_format = row; update shop.wide set a = repeat('a', 5e6); drop table shop.wide; set global max_allowed_packet = 1048576"
+  write_unreadable_event
   read -r file offset _ < <(log_position_of leader)
   task leader dump > positioned
   grep -qE "^-- .*$file.*[= ]$offset\\b" positioned || die "the dump should have the position $file $offset behind a large event"
-  sql leader -e "set global max_allowed_packet = $limit"
+  sql leader -e "set global max_allowed_packet = $packet_limit"
 }
 
 # A dump that ends early is no copy, also in a shell that ignores `set -e` in a condition. Nothing is backed up from such a replica.
@@ -71,7 +74,9 @@ check_copy_source() {
     refuses_with 'has these tables: `shop`.`only_here`' copy_source_in follower
     sql follower -e 'set sql_log_bin = 0; drop table shop.only_here'
     check_failed_copy
+    write_unreadable_event
     prints 'replicates again' copy_source_in follower
+    sql leader -e "set global max_allowed_packet = $packet_limit"
     sql leader -e "insert into shop.orders (item) values ('afterwards'); revoke select on shop.orders from late$uses_gtids"
     eventually has_rows_of follower leader
     expect follower "select count(*), sum(status = 'ENABLED') from information_schema.events" "$((uses_gtids + 1))"$'\t0'

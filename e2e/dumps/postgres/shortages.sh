@@ -27,6 +27,9 @@ names_what_holds_the_log() {
   is_left_to_script inspect
   prints 'inactive replication slot old_reporting .* needs a new base backup' inspect held
   prints archive-fails later inspect held
+  # A new pod has no timers. It must not say that the problem has ended.
+  in_pod held rm /guardian/shortages
+  prints 'partial: ' inspect held
   in_pod held rm /guardian/shortages
   sql held -c "select pg_drop_replication_slot('old_reporting')" -c "alter system set archive_command = 'false'" -c 'select pg_reload_conf()' > /dev/null
   switch_segments held 1

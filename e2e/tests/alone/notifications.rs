@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use futures::FutureExt as _;
 use guardian_e2e::page::{read, root, typed};
-use guardian_e2e::{Failure, Kubectl, Namespace, Outcome, eventually, expandable, installation, namespace, policy, shell};
+use guardian_e2e::{
+    Failure, Kubectl, Namespace, Outcome, eventually, expandable, guardian, installation, namespace, policy, shell,
+};
 use serde_json::json;
 
 use crate::jobs::patiently;
@@ -15,6 +17,7 @@ mod receiver;
 use receiver::Receiver;
 
 const DEPLOYMENT: &str = "deployment/guardian-controller";
+const WEBHOOK: &str = "deployment/guardian-webhook";
 
 fn of_guardian() -> Kubectl {
     Kubectl { namespace: installation() }
@@ -37,7 +40,29 @@ async fn turn_on(install: &str) -> Outcome {
     until_rolled_out().await
 }
 
+async fn scale_webhook(replicas: &str) -> Outcome {
+    of_guardian().run(&["scale", WEBHOOK, "--replicas", replicas]).await?.ok()?;
+    of_guardian().run(&["rollout", "status", WEBHOOK, "--timeout=100s"]).await?.ok().map(drop)
+}
+
+/// Waits until `guardian check` and the leader's metric say that no message arrives.
+async fn until_delivery_is_reported() -> Outcome {
+    let is_reported = async || {
+        let printed = guardian(&["check"]).await?.stdout;
+        expect(printed.contains("the heartbeat has stopped") && printed.contains("503"), &printed)
+    };
+    patiently(async || eventually("the failing delivery is reported", is_reported).await).await?;
+    let leader = of_guardian().get("lease", "guardian-controller").await?["spec"]["holderIdentity"].take();
+    let path = format!("/api/v1/namespaces/{}/pods/{}:8080/proxy/metrics", installation(), leader.as_str().unwrap_or_default());
+    eventually("the metric says so", async || {
+        let metrics = of_guardian().run(&["get", "--raw", &path]).await?.ok()?.stdout;
+        expect(metrics.contains("guardian_notifications_failing 1"), &metrics)
+    })
+    .await
+}
+
 async fn turn_off() -> Outcome {
+    scale_webhook("2").await?;
     let container = json!({"name": "controller", "args": ["controller"], "volumeMounts": null});
     let patch = json!({"spec": {"template": {"spec": {"volumes": null, "containers": [container]}}}});
     of_guardian().run(&["patch", DEPLOYMENT, "-p", &patch.to_string()]).await?.ok()?;
@@ -71,17 +96,26 @@ async fn story(ns: &Namespace) -> Outcome {
     of_guardian().run(&["patch", "secret/notify", "-p", &further.to_string()]).await?.ok()?;
     change_leader().await?;
     until_it_has("503 POST /token").await?;
+    scale_webhook("0").await?;
+    until_delivery_is_reported().await?;
+    let heartbeats = receiver.log().matches("GET /token/beat").count();
+    assert!(heartbeats <= 2, "{}", receiver.log());
     receiver.come_up();
+    let webhook = format!("`{}/guardian-webhook/webhook-unreachable`", installation());
+    until_it_has(&format!("Problem {webhook}")).await?;
+    scale_webhook("2").await?;
+    until_it_has("200 GET /token/beat").await?;
     let id = format!("`{}/app/volume-filling`", ns.name);
     until_it_has(&format!("Problem {id}")).await?;
     shell(&root(), &check).await?.ok()?;
-    assert!(receiver.log().contains("This is a test message") && receiver.log().contains("200 GET /token/beat"));
+    assert!(receiver.log().contains("This is a test message"));
     let logs = of_guardian().run(&["logs", "-l", "app.kubernetes.io/name=guardian-controller", "--tail=-1"]).await?.ok()?.stdout;
     assert!(logs.contains("503") && !logs.contains("/token") && !logs.contains(&receiver.address.to_string()), "{logs}");
 
     change_leader().await?;
     ns.kubectl.exec("app-0", &["rm", "/data/filler"]).await?;
     until_it_has(&format!("Resolved {id}")).await?;
+    until_it_has(&format!("Resolved {webhook}")).await?;
     assert_eq!(receiver.log().matches(&format!("Problem {id}")).count(), 1, "{}", receiver.log());
     Ok(())
 }
@@ -89,7 +123,7 @@ async fn story(ns: &Namespace) -> Outcome {
 #[tokio::test]
 async fn alone_a_problem_and_its_end_arrive_once_although_the_receiver_was_down_and_the_leader_changes() -> Outcome {
     let _alone = ALONE.lock().await;
-    let run = namespace::enabled_within("notified", Duration::from_mins(12), story);
+    let run = namespace::enabled_within("notified", Duration::from_mins(15), story);
     let ended = AssertUnwindSafe(Box::pin(run)).catch_unwind().await;
     let restored = turn_off().await;
     ended.unwrap_or_else(|panic| resume_unwind(panic)).and(restored)

@@ -85,7 +85,27 @@ async fn a_policy_without_commands_warns_of_a_volume_that_is_nearly_full() -> Ou
             ns.kubectl.exec(pod, &["dd", "if=/dev/zero", "of=/data/filler", "bs=1024", &format!("count={kibibytes}")]).await?;
         }
         let problems = patiently(async || until_status(ns, "app", "app-1: The volume data is 90 % full").await).await?;
-        assert!(!problems.contains("app-0"), "{problems}");
+        assert!(!problems.contains("app-0") && problems.contains("Enlarge it"), "{problems}");
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_volume_that_cannot_grow_gets_other_advice_from_the_threshold_of_its_policy_on() -> Outcome {
+    namespace::enabled_within("cannot-grow", WITHIN, async |ns| {
+        let classes =
+            [("folder", "csi-hostpath", "PVC does not help"), ("fixed", "csi-ext4", "Its StorageClass cannot expand it")];
+        for (name, class, _) in classes {
+            let mut set = expandable(name, 1);
+            set["spec"]["volumeClaimTemplates"][0]["spec"]["storageClassName"] = json!(class);
+            ns.kubectl.apply_objects(&[policy(name, &policy_text(name, "warnAt: {volume: 1%}"), &[]), set]).await?;
+        }
+        for (name, _, advice) in classes {
+            ns.settled(name).await?;
+            ns.kubectl.exec(&format!("{name}-0"), &["dd", "if=/dev/zero", "of=/data/filler", "bs=1024", "count=1000"]).await?;
+            patiently(async || until_status(ns, name, advice).await).await?;
+        }
         Ok(())
     })
     .await

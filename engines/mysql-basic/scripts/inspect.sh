@@ -39,6 +39,7 @@ report_old_plugin() {
 if ! log_in; then
   is_rejection "$code" || [ "$code" = $PLUGIN_IS_OFF ] || exit 1
   report_failed_login
+  echo 'partial: no login'
   exit 0
 fi
 describe_server || exit 1

@@ -37,7 +37,8 @@ report_gap() {
 }
 
 report_replication() {
-  read_replica_status && [ -n "$status" ] || return 0
+  read_replica_status || { echo 'partial: no answer'; return 0; }
+  [ -n "$status" ] || return 0
   lag=$(field Seconds_Behind_Source) delay=$(field SQL_Delay)
   if ! is_replicating && has_gap; then
     report_gap

@@ -17,7 +17,8 @@ set -u
 
 end_without_session() {
   case $about in *'too many clients'* | *'remaining connection slots'*) ;; *) fail "$about";; esac
-  echo "error: All connections are in use, and even the hooks are refused. Shrink the connection pools of the clients, or raise max_connections. [connections-running-out]" | keep_lasting
+  echo "error: All connections are in use, also for the hooks. Shrink the clients' pools, or raise max_connections. [connections-running-out]" | keep_lasting
+  echo 'partial: no session'
   exit 0
 }
 
@@ -43,4 +44,6 @@ if $can_query; then
   if is_braked; then due=$shortages; fi
   [ -z "$due" ] || printf '%s\n' "$due"
   report_collations
+else
+  echo 'partial: no login'
 fi

@@ -74,7 +74,16 @@ report_data_directory() {
   fi
 }
 
+report_dump_programs() {
+  for dump_program in pg_dump pg_dumpall; do
+    command -v "$dump_program" > /dev/null && continue
+    echo "warning: The guardian cannot back up this database, because its image lacks $dump_program. Use volume snapshots, or an image that has it. [cannot-be-backed-up]"
+    return
+  done
+}
+
 choose_login ask_server || true
+report_dump_programs
 report_data_directory
 if message=$(sql 'select 1' 2>&1); then can_query=true; else can_query=false; fi
 report_client_logins

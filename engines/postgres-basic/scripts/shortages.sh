@@ -9,7 +9,6 @@ has_archive_backlog() { set -- "$data_directory"/pg_wal/archive_status/*.ready; 
 
 # Prints a query with one row for each finding. It needs the size of the volume of the log.
 shortages_query() {
-  if has_archive_backlog; then _has_backlog=true; else _has_backlog=false; fi
   _is_braked=false _much_mib=$((volume_mib / 4))
   if is_braked; then _is_braked=true _much_mib=32; fi
   printf %s "select format('warning: The %s replication slot %s holds WAL that fills the volume. Get its client to catch up. '
@@ -27,7 +26,7 @@ shortages_query() {
   union all select 'warning: archive_command fails or hangs, so the server keeps all WAL until the volume is full. Its log has the error. '
       'Mend the command or its destination, and run \`select pg_reload_conf();\`. [archive-fails]'
     from pg_stat_archiver where last_failed_time > greatest(last_archived_time, pg_postmaster_start_time())
-      or $_has_backlog and not pg_is_in_recovery() and current_setting('archive_mode') <> 'off'
+      or $(if has_archive_backlog; then echo true; else echo false; fi) and not pg_is_in_recovery() and current_setting('archive_mode') <> 'off'
         and coalesce(last_archived_time < now() - interval '2 min', true)
   union all select format('warning: Nearly all of the %s connections for clients are in use, most of them by the user %s. Further clients are refused. '
       'Shrink that connection pool, end idle sessions with pg_terminate_backend(), or raise max_connections. [connections-running-out]',
@@ -42,7 +41,7 @@ shortages_query() {
       and (age(datfrozenxid) - 1e8 > greatest(1e9, current_setting('autovacuum_freeze_max_age')::int)
         or mxid_age(datminmxid) - 1e8 > greatest(1e9, current_setting('autovacuum_multixact_freeze_max_age')::int))
     order by age(datfrozenxid) desc, datname limit 1)
-  union all select 'warning: This standby is not connected to a primary, so it serves old data. Its log has the reason. '
+  union all select 'warning: This standby is not connected to a primary, so it serves old data. Its log says why. '
       'If the primary has removed the WAL that it needs, give it a new volume with \`guardian volume replace\`. [replica-disconnected]'
     where pg_is_in_recovery() and not exists (select from pg_stat_wal_receiver where coalesce(status, 'streaming') = 'streaming')
       and current_setting('restore_command', true) in ('', 'false')
@@ -51,7 +50,7 @@ shortages_query() {
     from pg_stat_wal_receiver where latest_end_lsn > pg_last_wal_replay_lsn()
       and now() - pg_last_xact_replay_timestamp() > current_setting('recovery_min_apply_delay', true)::interval + '5 min'
   union all select 'warning: The guardian has lowered wal_keep_size, because the volume was nearly full. Point-in-time recovery may have a gap until '
-      'the next base backup. Enlarge the volume, and the next run of the archive raises it again. [wal-not-kept]'
+      'the next base backup. Enlarge the volume, and the next log backup raises it. [wal-not-kept]'
     where current_setting('wal_keep_size', true) = '33MB' or current_setting('stateful_guardian.lowered_wal_keep_size', true) = 'on'"
 }
 
@@ -59,14 +58,14 @@ shortages_query() {
 report_old_init() {
   [ -d "$data_directory/pg_wal/pgsql_tmp_reserve" ] && [ -r /guardian/reserve-folder ] || return 0
   { read -r _ && read -r _; } < /guardian/reserve-folder ||
-    echo "warning: This pod still has the hook init of an earlier policy version, which can delete WAL on a full volume. Restart the pods with \`kubectl -n $GUARDIAN_NAMESPACE rollout restart statefulset ${GUARDIAN_POD%-*}\`. [old-init]"
+    echo "warning: This pod has the hook init of an earlier policy version, which can delete WAL on a full volume. Restart the pods with \`kubectl -n $GUARDIAN_NAMESPACE rollout restart statefulset ${GUARDIAN_POD%-*}\`. [old-init]"
 }
 
 is_braked() { [ -e "$data_directory/pg_wal/pgsql_tmp_reserve/brake" ]; }
 
 report_shortages() {
   measure_volume "$data_directory/pg_wal/" || return 0
-  sql_quietly "$(shortages_query)" || true
+  sql_quietly "$(shortages_query)" || echo 'partial: no answer'
   report_old_init
   measure_volume "$data_directory" || return 0
   report_orphans

@@ -169,8 +169,12 @@ fn the_write_check_of_a_standby_asks_its_primary() {
     standby().env("UPSTREAM", "").run().fails().says("streams from no primary");
 }
 
-fn preflight() -> Script {
+fn preflight_without_dump_programs() -> Script {
     script("preflight.sh", "preflight").file("/proc/self/mountinfo", ON_A_CLAIM)
+}
+
+fn preflight() -> Script {
+    preflight_without_dump_programs().stub("pg_dump", "").stub("pg_dumpall", "")
 }
 
 #[test]
@@ -185,6 +189,7 @@ fn the_preflight_of_a_healthy_primary_has_no_complaint() {
 fn the_preflight_reports_each_assumption_that_fails() {
     let cases = [
         (preflight().env("LOCAL_ERROR", "password authentication failed"), "error: The hooks cannot log in as postgres"),
+        (preflight_without_dump_programs().stub("pg_dump", ""), "lacks pg_dumpall. Use volume snapshots"),
         (preflight().env("IS_PRIVILEGED", "f"), "Grant pg_monitor"),
         (preflight().env("UNSAFE", "fsync"), "warning: A crash can lose acknowledged commits. Turn on fsync. [loses-writes]"),
         (preflight().env("CHANGED_COLLATION", "shop"), "version. [collation-changed]"),
@@ -243,7 +248,7 @@ fn the_inspection_names_the_version_and_the_c_library() {
     inspect().run().prints("version: PostgreSQL 17.6\nlibc: glibc\nfolder: /data/main");
     inspect().env("LIBC", "musl").run().prints("version: PostgreSQL 17.6\nlibc: musl\nfolder: /data/main");
     inspect().env("LOCAL_ERROR", "the database system is starting up").run().fails();
-    inspect().env("ONLY_LOGIN", "postgres:other").run().prints("version: PostgreSQL 17\nfolder: /data/main");
+    inspect().env("ONLY_LOGIN", "postgres:other").run().prints("version: PostgreSQL 17\nfolder: /data/main\npartial: no login");
 }
 
 #[test]

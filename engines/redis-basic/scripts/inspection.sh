@@ -23,7 +23,7 @@ run_inspection() {
   if ! info=$(cli info 2>&1); then
     case $GUARDIAN_HOOK/$info in
     identity/*) exit 0;;
-    inspect/*NOAUTH* | inspect/*WRONGPASS*) report_client_logins | sed -n '/^ok:/!p'; exit 0;;
+    inspect/*NOAUTH* | inspect/*WRONGPASS*) report_client_logins | sed -n '/^ok:/!p'; echo 'partial: no login'; exit 0;;
     *) fail "Redis does not answer: $info";;
     esac
   fi

@@ -16,13 +16,13 @@ use crate::cli::flags::job::AsJob;
 use crate::cli::flags::set_name;
 use crate::cli::output::Output;
 use crate::cli::output::table::{self, or_dash};
-use crate::known;
 use crate::ops::backup::remote;
 use crate::ops::backup::restic::Restic;
 use crate::plumbing::cluster::Cluster;
 use crate::plumbing::connection::{Connection, runtime};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::printable;
+use guardian_core::known;
 
 /// List the backups of a StatefulSet, with their size, their origin, and whether they were proven
 ///

@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use guardian_core::ledger::Record;
 
 use super::table::{self, or_dash};
-use crate::known::time;
+use guardian_core::known::time;
 
 pub(in crate::cli) const HEADINGS: [&str; 7] = ["TIME", "POD", "REASON", "HOOK", "ATTEMPT", "VERDICT", "MESSAGE"];
 

@@ -23,8 +23,8 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use jiff::Timestamp;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
-use super::config::Scope;
 use super::view::View;
+use crate::watched::Scope;
 
 /// The guardian's icon.
 pub(super) const ICON: &str = include_str!("icon.svg");
@@ -97,7 +97,7 @@ pub(super) fn fragments(view: &View, page: &Page, base: &str, now: Timestamp) ->
     let notices = Fragment::new("notices", notices(view));
     match page {
         Page::Start => {
-            vec![Fragment::new("summary", start::summary(view)), notices, Fragment::new("sets", start::sets(view, base))]
+            vec![Fragment::new("summary", start::summary(view, base)), notices, Fragment::new("sets", start::sets(view, base))]
         }
         Page::Set { namespace, name } => {
             let Some(set) = view.set(namespace, name) else {

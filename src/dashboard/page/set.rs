@@ -2,6 +2,7 @@
 
 use guardian_core::guard_status::{Change, GuardStatus};
 use guardian_core::ledger::{Episode, GivenUp, Record, State};
+use guardian_core::problem::Entry;
 use jiff::Timestamp;
 use maud::{Markup, html};
 use serde_json::Value;
@@ -10,7 +11,7 @@ use super::start;
 use super::table::{Cell, cell, classed, name, section, table};
 use super::words::{self, Tone};
 use crate::dashboard::view::Message;
-use crate::known::{self, Member, Operation, Run, SetSummary, Task};
+use guardian_core::known::{self, Member, Operation, Run, SetSummary, Task};
 
 /// The fragments after the head and the notices, in order.
 pub(super) const PARTS: [&str; 8] = ["doing", "pods", "snapshot", "tasks", "timeline", "plots", "told", "history"];
@@ -23,11 +24,13 @@ const VALUE: usize = 120;
 /// Its name, its state, what is done with it as a whole, and what its next template change will write.
 pub(super) fn head(set: &SetSummary, now: Timestamp) -> Markup {
     let because = set.because();
+    let operations = set.operations();
+    let problems = set.problems(now);
     html! {
         div.title { h1 { (set.name()) } (words::state(set)) @if set.hold().is_some() { (words::badge(Tone::Wait, "on hold")) } }
-        @for operation in set.operations() { (whole(&operation)) }
-        @if !because.is_empty() { p.because { (words::prose(&because)) } }
-        @for trouble in set.troubles(now) { p.because { (words::mark(Tone::Bad)) " " (trouble) } }
+        @for operation in &operations { (whole(operation)) }
+        @if !because.is_empty() && problems.iter().all(|problem| problem.details != because) { p.because { (words::prose(&because)) } }
+        @for entry in Entry::all(problems.iter().filter(|problem| !set.is_told_by(&operations, problem))) { (problem(&entry)) }
         dl.facts {
             div { dt { "Ready" } dd { (words::ready(set)) } }
             div { dt { "Policy" } dd { (start::policy(set)) } }
@@ -43,6 +46,19 @@ pub(super) fn head(set: &SetSummary, now: Timestamp) -> Markup {
             }
         }
         @if !set.guard.next.is_empty() { (next(&set.guard)) }
+    }
+}
+
+/// A cause, with its consequences below it.
+fn problem(entry: &Entry<'_>) -> Markup {
+    html! {
+        div class={ "problem " (words::severity(entry.severity()).class()) } {
+            p { (words::problem(entry)) " " span.sub { (entry.meaning().unwrap_or_default()) } }
+            @for cause in &entry.causes { p { (words::prose(&cause.details)) } }
+            @if !entry.consequences.is_empty() {
+                ul { @for effect in &entry.consequences { li { (words::prose(&effect.details)) } } }
+            }
+        }
     }
 }
 
@@ -87,7 +103,7 @@ fn item(change: &Change) -> Markup {
 pub(super) fn doing(set: &SetSummary) -> Markup {
     let Some(ledger) = set.ledger() else { return html! {} };
     let operations = set.operations();
-    let (open, holds) = (&ledger.state.episodes, set.other_holds(&operations));
+    let (open, holds) = (&ledger.state.episodes, set.harmless_holds(&operations));
     // What an operation says about itself is not repeated.
     let is_told = |scenario: &String| operations.iter().any(|operation| operation.name == scenario);
     let given_up: Vec<(&String, &GivenUp)> = ledger.state.given_up.iter().filter(|(scenario, _)| !is_told(scenario)).collect();
@@ -185,7 +201,6 @@ pub(super) fn tasks(set: &SetSummary, now: Timestamp) -> Markup {
     let (backups, tasks) = (set.backups(now), set.tasks(now));
     let columns = |first| [first, "Next run", "Last success", "Last run", "Result"];
     let of_backups = html! {
-        @for overdue in set.overdue_backups(now) { p.because { (words::mark(Tone::Bad)) " " (overdue) } }
         @if let Some(window) = set.restorable() { p { "It can be restored to any moment " (window) ". " (window.lacking_checks().unwrap_or_default()) } }
         (table("backups-h", columns("Step"), backups.iter().map(task_row)))
     };

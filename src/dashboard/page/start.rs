@@ -1,29 +1,40 @@
 //! The start page: a table of all StatefulSets.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use guardian_core::ledger::Episode;
+use guardian_core::problem::{Entry, Problem};
+use guardian_core::quantity::counted;
+use jiff::Timestamp;
 use maud::{Markup, html};
 
 use super::table::{self, Cell, cell, name};
 use super::words::{self, Tone};
-use crate::dashboard::config::Scope;
 use crate::dashboard::view::View;
-use crate::known::{self, Phase, SetSummary};
+use crate::watched::Scope;
+use guardian_core::known::{self, Phase, SetSummary};
 
 /// Maximum number of rows. A row has about 1.5 kB, and after a change the whole table is sent to each viewer: 750 kB.
 const ROWS: usize = 500;
 /// Maximum number of pods shown in a row.
 const CHIPS: usize = 9;
+/// Maximum number of problems above the table, and of the texts of each.
+const PROBLEMS: usize = 20;
+const CAUSES: usize = 2;
 /// Maximum number of operations in progress shown in a row.
 const EPISODES: usize = 3;
 
-/// The number of StatefulSets, by state.
-pub(super) fn summary(view: &View) -> Markup {
+/// The number of StatefulSets by state, and their problems.
+pub(super) fn summary(view: &View, base: &str) -> Markup {
+    let troubled = view.sets.iter().map(|set| (set, set.problems(view.at)));
+    let troubled: Vec<(&SetSummary, Vec<Problem>)> =
+        troubled.filter(|(_, problems)| problems.iter().any(Problem::is_open)).collect();
     let mut states: BTreeMap<String, usize> = BTreeMap::new();
     view.sets.iter().for_each(|set| *states.entry(format!("{:?}", set.guard.state)).or_default() += 1);
     let count = |is: fn(&SetSummary) -> bool| view.sets.iter().filter(|set| is(set)).count();
     let rest = [
+        ("with problems", troubled.len()),
         ("not fully ready", count(|set| set.object.ready_replicas() < set.object.replicas())),
         ("with operations in progress", count(is_busy)),
         ("on hold", count(|set| set.hold().is_some())),
@@ -35,8 +46,38 @@ pub(super) fn summary(view: &View) -> Markup {
                 @for (state, n) in &states { li { b.num { (n) } " " (state) } }
                 @for (words, n) in rest.iter().filter(|(_, n)| *n > 0) { li { b.num { (n) } " " (words) } }
             }
+            (problems(&troubled, view.scope == Scope::Enabled, base))
         }
     }
+}
+
+/// One line for each cause, the critical ones first.
+fn problems(troubled: &[(&SetSummary, Vec<Problem>)], all: bool, base: &str) -> Markup {
+    let mut entries = Vec::new();
+    troubled.iter().for_each(|(set, problems)| entries.extend(Entry::all(problems).into_iter().map(|entry| (*set, entry))));
+    entries.sort_by_key(|(_, entry)| Reverse(entry.severity()));
+    html! {
+        @if !entries.is_empty() {
+            ul.problems aria-label="Problems" {
+                @for (set, entry) in entries.iter().take(PROBLEMS) {
+                    li {
+                        span { (link(set, all, base)) }
+                        span { (words::problem(entry)) }
+                        span {
+                            @for cause in entry.causes.iter().take(CAUSES) { (words::prose(&cause.summary())) " " }
+                            span.muted { (entry.impact().unwrap_or_default()) }
+                        }
+                    }
+                }
+            }
+            @if entries.len() > PROBLEMS { p.sub { "The table marks the StatefulSets with the other " (entries.len() - PROBLEMS) " problems." } }
+        }
+    }
+}
+
+fn link(set: &SetSummary, all: bool, base: &str) -> Markup {
+    let address = format!("{base}sets/{}/{}", set.namespace.name, set.name());
+    html! { @if all { span.muted { (set.namespace.name) "/" } } a href=(address) { (set.name()) } }
 }
 
 fn is_busy(set: &SetSummary) -> bool {
@@ -53,7 +94,7 @@ pub(super) fn sets(view: &View, base: &str) -> Markup {
             p.empty { @if view.settled { "There is no StatefulSet here." } @else { "Loading." } }
         } @else {
             table.stacks role="table" aria-label="StatefulSets" {
-                (table::content(columns, view.sets.iter().take(ROWS).map(|set| row(set, all, base))))
+                (table::content(columns, view.sets.iter().take(ROWS).map(|set| row(set, all, base, view.at))))
             }
             @if view.sets.len() > ROWS {
                 p.sub { "and " (view.sets.len() - ROWS) " more that are not shown: select a namespace with -n" }
@@ -62,11 +103,10 @@ pub(super) fn sets(view: &View, base: &str) -> Markup {
     }
 }
 
-fn row(set: &SetSummary, all: bool, base: &str) -> [Cell; 8] {
-    let address = format!("{base}sets/{}/{}", set.namespace.name, set.name());
+fn row(set: &SetSummary, all: bool, base: &str, now: Timestamp) -> [Cell; 8] {
     [
-        name(html! { @if all { span.muted { (set.namespace.name) "/" } } a href=(address) { (set.name()) } }),
-        cell(state(set)),
+        name(link(set, all, base)),
+        cell(state(set, now)),
         cell(words::ready(set)),
         cell(chips(set)),
         cell(policy(set)),
@@ -76,14 +116,15 @@ fn row(set: &SetSummary, all: bool, base: &str) -> [Cell; 8] {
     ]
 }
 
-/// The state, and whether the StatefulSet is on hold.
-fn state(set: &SetSummary) -> Markup {
+/// The state, the number of problems, and whether the StatefulSet is on hold.
+fn state(set: &SetSummary, now: Timestamp) -> Markup {
+    let problems = set.problems(now);
+    let entries = Entry::all(&problems);
+    let worst = entries.iter().map(Entry::severity).max();
     html! {
         div.badges {
             (words::state(set))
-            @if let Some(why) = set.doubts_about_data().first() { span.badge.bad title=(why) { (words::mark(Tone::Bad)) "data in doubt" } }
-            @if let Some(shortage) = set.shortages().next() { span.badge.bad title=(shortage.text) { (words::mark(Tone::Bad)) "running out" } }
-            @if let Some(why) = set.no_writes() { span.badge.bad title=(why) { (words::mark(Tone::Bad)) "no writes" } }
+            @if let Some(worst) = worst { (words::badge(words::severity(worst), &counted(entries.len(), "problem"))) }
             @if let Some(reason) = set.hold() { span.badge.wait title=(reason) { (words::mark(Tone::Wait)) "on hold" } }
         }
     }

@@ -1,3 +1,5 @@
+mod same_problems;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -10,7 +12,7 @@ use super::*;
 use crate::dashboard::exposition::Family;
 use crate::dashboard::samples::{Plot, Scrape};
 use crate::dashboard::view::Message;
-use crate::known::{self, Namespace, PodSummary, Policies, SetSummary, StoredLedger};
+use guardian_core::known::{self, Namespace, PodSummary, Policies, SetSummary, StoredLedger};
 
 const BASE: &str = "/secret/";
 const HOSTILE: &str = "<script>alert('1')</script> & \"quoted\" \r\0 </title></style>";
@@ -23,18 +25,14 @@ fn pod(name: &str, ready: bool, role: Option<&str>) -> Arc<PodSummary> {
     let role = role.map(str::to_owned);
     let (node, revision) = (Some("node-1".to_owned()), Some("db-6d5f7c".to_owned()));
     Arc::new(PodSummary {
-        crash: None,
         name: name.to_owned(),
         uid: format!("{name}-uid"),
         ready,
-        stopping: false,
-        leaving: None,
         role,
         restarts: 2,
         node,
         revision,
-        stuck: None,
-        waits: None,
+        ..PodSummary::default()
     })
 }
 
@@ -246,7 +244,8 @@ fn backups_are_shown_with_their_last_success_and_whether_they_are_overdue() {
     let backups = json!({"backup": daily("2026-11-21T03:00:05Z"), "proof": daily("2026-11-18T03:00:05Z")});
     let state = serde_json::from_value(json!({"format": 1, "setUid": "s", "backups": backups})).expect("a state");
     let set = set("db", Some(Arc::new(Ok(StoredLedger { notes: Vec::new(), state, records: Vec::new() }))));
-    let html = fragment(&view(vec![set]), &page_of("db"), "tasks");
+    let view = view(vec![set]);
+    let html = fragment(&view, &page_of("db"), "head") + &fragment(&view, &page_of("db"), "tasks");
     assert!(
         html.contains("2026-11-21T03:00:05Z") && html.contains("proof is overdue") && !html.contains("backup is overdue"),
         "{html}"

@@ -8,7 +8,7 @@ use jiff::{SignedDuration, Timestamp};
 use maud::{Markup, html};
 
 use super::{table, words};
-use crate::known::{SetSummary, StoredLedger};
+use guardian_core::known::{SetSummary, StoredLedger};
 
 /// The possible periods, as text and in minutes.
 const SPANS: [(&str, i64); 6] =

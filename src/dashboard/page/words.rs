@@ -2,10 +2,11 @@
 
 use guardian_core::guard_status::State;
 use guardian_core::ledger::Verdict;
+use guardian_core::problem::{Entry, Severity};
 use jiff::Timestamp;
 use maud::{Markup, html};
 
-use crate::known::{self, Phase, PodSummary, SetSummary};
+use guardian_core::known::{self, Phase, PodSummary, SetSummary};
 
 /// How good or bad something is, least important first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -61,6 +62,19 @@ pub(super) fn state(set: &SetSummary) -> Markup {
         State::NotEnabled | State::NoPolicy => Tone::Idle,
     };
     badge(tone, &format!("{:?}", set.guard.state))
+}
+
+/// The kind of a problem, in the tone of its severity.
+pub(super) fn problem(entry: &Entry<'_>) -> Markup {
+    badge(severity(entry.severity()), entry.kind.name())
+}
+
+/// The tone for the severity of a problem.
+pub(super) const fn severity(severity: Severity) -> Tone {
+    match severity {
+        Severity::Warning => Tone::Wait,
+        Severity::Critical => Tone::Bad,
+    }
 }
 
 /// The tone for a verdict.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use guardian_core::backup::retention::Keep;
-use guardian_core::backup::steps::{self, BACKUP, PROOF};
+use guardian_core::backup::steps::{self, BACKUP, PROOF, REPLAY};
 use guardian_core::backup::stored::{self, Backup, Hosts, Note};
 use guardian_core::backup::{LOAD, VERIFY};
 use guardian_core::copy::{Destination, OTHER_CLASS_FOR_PROOFS, Plan, Purpose, Request, Snapshot};
@@ -51,6 +51,12 @@ pub(crate) struct Proof {
 impl Proof {
     /// Runs the proof, and after its success the repository's check and the retention. `report` gets a line about each result.
     pub(crate) async fn run(&self, set: &Set, settings: &Settings, report: impl Fn(&str)) -> Result<(), Failure> {
+        // A database that is shut down gets no new backup, so its newest one would soon fail as too old.
+        let may_skip = set.object.replicas() == 0 && !settings.schedules.is_empty() && !self.of_snapshot;
+        if may_skip && !set.ledger().await?.state.has_unproven_backup() {
+            settings.skip_if_shut_down(set, &[PROOF, REPLAY]).await?.iter().for_each(|why| report(why));
+            return Ok(());
+        }
         let (site, mut proven) = (self.site(set), None);
         let ended = settings.run(set, PROOF, async |stop| {
             let original = Runner::of(set.clone()).await?;

@@ -50,6 +50,27 @@ impl Settings {
         if self.schedules.is_empty() { reason::Start::Requested } else { reason::Start::Scheduled }
     }
 
+    /// If the database is shut down, a scheduled run records that it skips these steps, and returns a sentence about that.
+    ///
+    /// # Errors
+    /// If a person has asked for the run. That is no failure of the backups, so it is not recorded.
+    pub(crate) async fn skip_if_shut_down(&self, set: &Set, skipped: &[&str]) -> Result<Option<String>, Failure> {
+        if set.object.replicas() > 0 {
+            return Ok(None);
+        }
+        let name = set.name();
+        if self.schedules.is_empty() {
+            return Err(format!("{name} is shut down. Start it with `guardian start -n {} {name}`", set.namespace).into());
+        }
+        let at = now();
+        set.note(|ledger| {
+            self.schedules.iter().for_each(|(step, times)| ledger.state.expect_step(step, times, steps::generation(), at));
+            skipped.iter().for_each(|step| ledger.state.skip_step(step, at));
+        })
+        .await?;
+        Ok(Some(format!("{name} is shut down, so this run is skipped")))
+    }
+
     /// Runs the work of a step, and records the sentence that it returns, or its error.
     pub(super) async fn run(
         &self,

@@ -17,9 +17,9 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::result::APPLY;
-use crate::known::Namespace;
 use crate::plumbing::cluster::{Cluster, call};
 use crate::plumbing::failure::Failure;
+use guardian_core::known::Namespace;
 
 const SHIPPED: &str = include_str!("../../../manifests/base/webhook-configurations.yaml");
 /// With this annotation, cert-manager writes the caBundle.

@@ -7,12 +7,12 @@ use k8s_openapi::api::rbac::v1::RoleBinding;
 use kube::Api;
 
 use super::result::{APPLY, unread};
-use crate::known::Namespace;
 use crate::plumbing::approve::submit_invalid_policy;
 use crate::plumbing::cluster::{Cluster, call};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::Progress;
 use crate::plumbing::namespace::{CONTROLLER, is_for};
+use guardian_core::known::Namespace;
 
 pub(super) async fn check(cluster: &Cluster, installation: &str, namespaces: &[Namespace]) -> Vec<Finding> {
     let mut checks = Vec::new();

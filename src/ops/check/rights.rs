@@ -11,10 +11,10 @@ use kube::api::{ObjectMeta, PostParams};
 use serde::Deserialize;
 
 use super::result::{APPLY, unread};
-use crate::known::Namespace;
 use crate::plumbing::cluster::{Cluster, call};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::Progress;
+use guardian_core::known::Namespace;
 
 /// The manifests with the roles of the controller and of the webhook.
 const CONTROLLER: &str = include_str!("../../../manifests/base/controller-rights.yaml");

@@ -10,6 +10,7 @@ use guardian_core::drill::report::{Losses, Outcome, Row};
 use guardian_core::drill::writes::{Client, Mark, Writes};
 use guardian_core::ledger::{Ledger, Record};
 use guardian_core::names;
+use guardian_core::problem::Problem;
 use guardian_core::request::outage::bypass;
 use guardian_objects::Pod;
 use kube::api::LogParams;
@@ -423,9 +424,14 @@ impl<'a> Trials<'a> {
         if view.is_guarded()
             && let Some(known) = status::of_set(cluster, namespace, self.copy.set()).await
         {
-            details.extend(known.troubles(crate::plumbing::now()));
-            let holds: Vec<String> =
-                known.holds().iter().map(|hold| hold.why.clone()).filter(|why| !details.contains(why)).collect();
+            let problems = known.problems(crate::plumbing::now()).into_iter().filter(Problem::is_open);
+            details.extend(problems.filter(|problem| !problem.kind.has_own_key()).map(|problem| problem.details));
+            let holds: Vec<String> = known
+                .holds()
+                .iter()
+                .map(|hold| hold.why.clone())
+                .filter(|why| !details.iter().any(|said| said.ends_with(why)))
+                .collect();
             details.extend(holds);
         }
         for pod in view.pods.values().filter(|pod| !pod.is_ready()) {

@@ -6,8 +6,8 @@ use std::error::Error;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use guardian_core::notification::Message;
-use http::header::{CONTENT_TYPE, USER_AGENT};
+use guardian_core::notification::{Body, Format, Message, Style};
+use http::header::USER_AGENT;
 use http::{Method, Request, Uri};
 use kube::Config;
 use rustls::pki_types::CertificateDer;
@@ -21,6 +21,8 @@ pub(super) const URL: &str = "url";
 pub(super) const HEARTBEAT_URL: &str = "heartbeat-url";
 const AUTHORITY: &str = "ca.crt";
 const PROXY: &str = "proxy";
+const FORMAT: &str = "format";
+const CLUSTER: &str = "cluster-name";
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -29,17 +31,41 @@ pub(super) struct Receiver {
     pub(super) secret: PathBuf,
 }
 
+/// Why a request has failed.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Refusal {
+    /// The status of the response, if there was one.
+    pub(super) status: Option<u16>,
+    pub(super) why: String,
+}
+
+impl From<String> for Refusal {
+    fn from(why: String) -> Self {
+        Self { status: None, why }
+    }
+}
+
 impl Receiver {
     pub(super) fn has(&self, key: &str) -> bool {
         self.read(key).is_some()
     }
 
-    pub(super) async fn post(&self, message: &Message) -> Result<(), String> {
-        self.send(URL, Method::POST, serde_json::to_vec(message).unwrap_or_default()).await
+    /// How messages are written. Without the key `format`, the address may tell it.
+    pub(super) fn style(&self) -> Result<Style, String> {
+        let address: Uri = self.read(URL).and_then(|address| address.parse().ok()).unwrap_or_default();
+        let format = match self.read(FORMAT) {
+            Some(name) => Format::named(&name)?,
+            None => Format::of_address(address.host().unwrap_or_default(), address.path(), address.query().unwrap_or_default()),
+        };
+        Ok(Style { format, cluster: self.read(CLUSTER) })
     }
 
-    pub(super) async fn beat(&self) -> Result<(), String> {
-        self.send(HEARTBEAT_URL, Method::GET, Vec::new()).await
+    pub(super) async fn post(&self, format: Format, message: &Message) -> Result<(), Refusal> {
+        self.send(URL, Method::POST, format.body(message)).await
+    }
+
+    pub(super) async fn beat(&self) -> Result<(), Refusal> {
+        self.send(HEARTBEAT_URL, Method::GET, Body { headers: Vec::new(), content: String::new() }).await
     }
 
     fn read(&self, key: &str) -> Option<String> {
@@ -47,7 +73,7 @@ impl Receiver {
         Some(text.trim_start_matches('\u{feff}').trim().to_owned()).filter(|value| !value.is_empty())
     }
 
-    async fn send(&self, key: &str, method: Method, body: Vec<u8>) -> Result<(), String> {
+    async fn send(&self, key: &str, method: Method, body: Body) -> Result<(), Refusal> {
         let missing = || {
             format!(
                 "the Secret for notifications is missing or has no key `{key}`. A change takes up to two minutes to reach the controller"
@@ -58,21 +84,23 @@ impl Receiver {
         let mut config = server(&address).ok_or_else(invalid)?;
         config.root_cert = Some(self.authorities()?);
         if let Some(proxy) = self.read(PROXY).or_else(|| proxy::of_environment(&address)) {
-            config.proxy_url = Some(proxy::parse(&proxy).ok_or("the proxy for notifications is no valid URL")?);
+            config.proxy_url =
+                Some(proxy::parse(&proxy).ok_or_else(|| "the proxy for notifications is no valid URL".to_owned())?);
         }
         let client = transport::client(&config, "the receiver", Patience::COMMAND)
             .map_err(|_| format!("`{PROXY}` or `{AUTHORITY}` in the Secret is invalid"))?;
         let query = address.query().map(|query| format!("?{query}")).unwrap_or_default();
         let request = Request::builder().method(method).uri(format!("{}{query}", address.path()));
-        let request = request.header(CONTENT_TYPE, "application/json").header(USER_AGENT, "stateful-guardian");
-        let request = request.body(body.into()).map_err(|_| invalid())?;
-        let problem = match timeout(TIMEOUT, client.send(request)).await {
+        let request = body.headers.into_iter().fold(request, |request, (name, value)| request.header(name, value));
+        let request =
+            request.header(USER_AGENT, "stateful-guardian").body(body.content.into_bytes().into()).map_err(|_| invalid())?;
+        let (status, problem) = match timeout(TIMEOUT, client.send(request)).await {
             Ok(Ok(response)) if response.status().is_success() => return Ok(()),
-            Ok(Ok(response)) => format!("has responded with {}", response.status()),
-            Ok(Err(error)) => format!("cannot be reached: {}", cause(&error)),
-            Err(_) => format!("has not responded within {} s", TIMEOUT.as_secs()),
+            Ok(Ok(response)) => (Some(response.status().as_u16()), format!("has responded with {}", response.status())),
+            Ok(Err(error)) => (None, format!("cannot be reached: {}", cause(&error))),
+            Err(_) => (None, format!("has not responded within {} s", TIMEOUT.as_secs())),
         };
-        Err(format!("the server in `{key}` {problem}"))
+        Err(Refusal { status, why: format!("the server in `{key}` {problem}") })
     }
 
     /// The public roots, and those in the Secret.

@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
-use guardian_core::notification::Outbox;
+use guardian_core::notification::{Health, Outbox};
 use k8s_openapi::api::coordination::v1::Lease;
 use kube::ResourceExt as _;
 use kube::api::{ObjectMeta, PostParams};
 
+use crate::plumbing::alarm::{self, HEALTH, LEASE as NAME};
 use crate::plumbing::cluster::{Cluster, call};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::wait::{Found, Wait};
 
-const NAME: &str = "guardian-notifications";
 const OUTBOX: &str = "stateful-guardian.io/outbox";
 /// A random word, with which a command asks for a test message.
 const TEST_REQUEST: &str = "stateful-guardian.io/test-request";
@@ -43,11 +43,12 @@ impl<'a> Store<'a> {
         self.lease.annotations().get(OUTBOX).and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
     }
 
-    pub(super) async fn save(&self, outbox: &Outbox) -> Result<(), Failure> {
-        if *outbox == self.outbox() {
-            return Ok(());
-        }
-        annotate(self.cluster, OUTBOX, &serde_json::to_string(outbox)?).await
+    pub(super) fn health(&self) -> Option<Health> {
+        alarm::health(&self.lease)
+    }
+
+    pub(super) async fn save(cluster: &Cluster, outbox: &Outbox, health: &Health) -> Result<(), Failure> {
+        annotate(cluster, &[(OUTBOX, serde_json::to_string(outbox)?), (HEALTH, serde_json::to_string(health)?)]).await
     }
 
     /// The request for a test that has no result yet.
@@ -57,7 +58,7 @@ impl<'a> Store<'a> {
     }
 
     pub(super) async fn answer_test(&self, request: &str, result: Result<(), String>) -> Result<(), Failure> {
-        annotate(self.cluster, TEST_RESULT, &format!("{request} {}", result.err().unwrap_or_default())).await
+        annotate(self.cluster, &[(TEST_RESULT, format!("{request} {}", result.err().unwrap_or_default()))]).await
     }
 
     fn test_result(&self, request: &str) -> Option<&str> {
@@ -65,12 +66,12 @@ impl<'a> Store<'a> {
     }
 }
 
-async fn annotate(cluster: &Cluster, key: &str, value: &str) -> Result<(), Failure> {
+async fn annotate(cluster: &Cluster, annotations: &[(&str, String)]) -> Result<(), Failure> {
     let leases = cluster.api::<Lease>(&cluster.installation);
     let mut attempt = 1;
     loop {
         let mut lease = Store::open(cluster).await?.lease;
-        lease.annotations_mut().insert(key.to_owned(), value.to_owned());
+        lease.annotations_mut().extend(annotations.iter().map(|(key, value)| ((*key).to_owned(), value.clone())));
         match call(format!("write the Lease {NAME}"), leases.replace(NAME, &PostParams::default(), &lease)).await {
             Err(error) if error.code() == Some(409) && attempt < ATTEMPTS => attempt += 1,
             written => return written.map(drop),
@@ -81,7 +82,7 @@ async fn annotate(cluster: &Cluster, key: &str, value: &str) -> Result<(), Failu
 /// Has the leading controller send a test message and a heartbeat, and waits for the result.
 pub(crate) async fn request_test(cluster: &Cluster) -> Result<(), Failure> {
     let request = format!("{:016x}", fastrand::u64(..));
-    annotate(cluster, TEST_REQUEST, &request).await?;
+    annotate(cluster, &[(TEST_REQUEST, request.clone())]).await?;
     let look = async || {
         let store = Store::open(cluster).await?;
         Ok(store.test_result(&request).map_or(Found::Pending(String::new()), |error| Found::Done(error.to_owned())))

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use guardian_core::pinned::Pin;
 use guardian_core::policy::Selector;
 use guardian_core::switching::{Switch, usual_selector};
-use guardian_core::{lifecycle, names};
+use guardian_core::{lifecycle, names, quantity};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{Namespace as CoreNamespace, Node as CoreNode, Service as CoreService};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget as CoreBudget;
@@ -54,6 +54,13 @@ struct Taint {
 struct NodeStatus {
     conditions: Vec<Condition>,
     node_info: NodeInfo,
+    capacity: NodeCapacity,
+}
+
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(rename_all = "kebab-case", default)]
+struct NodeCapacity {
+    ephemeral_storage: String,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -156,6 +163,7 @@ impl Node {
             boot: self.status.node_info.boot_id.clone(),
             silent_since: self.silent_since(),
             cordoned: self.spec.unschedulable,
+            disk_bytes: quantity::parse_bytes(&self.status.capacity.ephemeral_storage).unwrap_or_default(),
         }
     }
 }

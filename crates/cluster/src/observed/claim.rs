@@ -1,7 +1,8 @@
-//! PersistentVolumeClaims.
+//! PersistentVolumeClaims and their StorageClasses.
 
 use guardian_core::{lifecycle, names, quantity, succession};
 use k8s_openapi::api::core::v1::PersistentVolumeClaim as CoreClaim;
+use k8s_openapi::api::storage::v1::StorageClass as CoreClass;
 use kube::api::ObjectMeta;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
@@ -25,12 +26,22 @@ pub struct Claim {
     status: ClaimStatus,
 }
 
+/// A StorageClass.
+#[derive(Clone, Debug, Deserialize, kube::Resource)]
+#[resource(inherit = "CoreClass")]
+#[serde(rename_all = "camelCase")]
+pub struct StorageClass {
+    pub metadata: ObjectMeta,
+    pub allow_volume_expansion: Option<bool>,
+}
+
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 struct ClaimSpec {
     data_source: Option<IgnoredAny>,
     data_source_ref: Option<IgnoredAny>,
     volume_name: String,
+    storage_class_name: Option<String>,
     resources: Resources,
 }
 
@@ -91,6 +102,18 @@ impl Claim {
             was_seen_empty: seen_empty == metadata.uid.as_ref(),
             is_member: mark.is_some_and(|of| of == set),
         })
+    }
+
+    /// Its storage, once it is bound. `can_expand` answers for a StorageClass, if that is known. Kubernetes expands no PVC without a class.
+    pub fn storage(&self, can_expand: impl Fn(&str) -> Option<bool>) -> Option<lifecycle::Storage> {
+        let capacity = quantity::parse_bytes(&self.status.capacity.storage)?;
+        let request = quantity::parse_bytes(&self.spec.resources.requests.storage).unwrap_or_default();
+        let is_fixed = match self.spec.storage_class_name.as_deref() {
+            Some("") => true,
+            Some(class) => can_expand(class) == Some(false),
+            None => false,
+        };
+        Some(lifecycle::Storage { size: capacity.max(request), is_fixed })
     }
 
     /// Its size, as the core sees it.

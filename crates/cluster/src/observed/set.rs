@@ -104,15 +104,14 @@ struct PodTemplate {
 #[serde(default)]
 struct TemplateSpec {
     containers: Vec<Mounting>,
-    /// The names of its `volumes` that are PVCs.
+    /// The names of the PVCs in its `volumes`, by the name of each volume.
     #[serde(rename = "volumes", deserialize_with = "claims")]
-    claims: Vec<String>,
+    claims: BTreeMap<String, String>,
 }
 
-fn claims<'d, D: Deserializer<'d>>(volumes: D) -> Result<Vec<String>, D::Error> {
+fn claims<'d, D: Deserializer<'d>>(volumes: D) -> Result<BTreeMap<String, String>, D::Error> {
     let volumes = Option::<Vec<guardian_objects::Volume>>::deserialize(volumes)?.unwrap_or_default();
-    let claims = volumes.iter().filter(|volume| volume.persistent_volume_claim().is_some());
-    Ok(claims.map(|volume| volume.name().to_owned()).collect())
+    Ok(volumes.iter().filter_map(|volume| Some((volume.name().to_owned(), volume.claim_name()?.to_owned()))).collect())
 }
 
 /// One of its `containers`.
@@ -243,13 +242,26 @@ impl StatefulSet {
         all.filter_map(|(volume, ordinal)| find(&format!("{volume}-{set}-{ordinal}"))?.disk(volume, ordinal)).collect()
     }
 
+    /// The name of each PVC of its pods, by the ordinal of the pod and the name of the volume.
+    pub fn claim_names(&self) -> BTreeMap<(u32, String), String> {
+        let set = self.name_any();
+        let mut all = BTreeMap::new();
+        for ordinal in self.ordinals() {
+            all.extend(self.spec.template.spec.claims.iter().map(|(volume, claim)| ((ordinal, volume.clone()), claim.clone())));
+            for volume in self.spec.volume_claim_templates.iter().map(|template| &template.metadata.name) {
+                all.insert((ordinal, volume.clone()), format!("{volume}-{set}-{ordinal}"));
+            }
+        }
+        all
+    }
+
     /// A PVC that is only read, such as one with reference data, may well be full.
     fn other_claims(&self) -> lifecycle::Mounts {
         let TemplateSpec { containers, claims } = &self.spec.template.spec;
         let is_overridden =
             |name: &String| self.spec.volume_claim_templates.iter().any(|template| template.metadata.name == *name);
         let mut mounts = Vec::new();
-        for name in claims.iter().filter(|name| !is_overridden(name)) {
+        for name in claims.keys().filter(|name| !is_overridden(name)) {
             mounts.extend(containers.iter().filter_map(|container| {
                 let mount = container.volume_mounts.iter().find(|mount| mount.name == *name && !mount.read_only)?;
                 Some(lifecycle::Mount { container: container.name.clone(), volume: name.clone(), path: mount.mount_path.clone() })

@@ -78,7 +78,25 @@ impl State {
     pub fn end_step(&mut self, step: &str, began: Timestamp, has_succeeded: bool) {
         let run = self.backups.entry(step.to_owned()).or_default();
         (run.at, run.failed) = (began, !has_succeeded);
+        run.slept = None;
         run.succeeded = run.succeeded.max(has_succeeded.then_some(began));
+    }
+
+    /// Records that a scheduled step has not run, because the database is shut down. One shutdown makes no step overdue, however long it
+    /// lasts. A further one does, because the database has had new data in between.
+    pub fn skip_step(&mut self, step: &str, now: Timestamp) {
+        let shutdown = self.emptied.unwrap_or_default();
+        let Some(run) = self.backups.get_mut(step) else { return };
+        if *run.slept.get_or_insert(shutdown) == shutdown {
+            run.since = Some(now);
+        }
+    }
+
+    /// Whether a backup has been made since the last successful proof.
+    #[must_use]
+    pub fn has_unproven_backup(&self) -> bool {
+        let succeeded = |step| self.backups.get(step).and_then(|run| run.succeeded);
+        succeeded(BACKUP) > succeeded(PROOF)
     }
 
     /// Remembers that a step or a restore has found the repository damaged.
@@ -158,6 +176,22 @@ mod tests {
         let mut state = State::new("uid");
         (1..5).for_each(|number| state.expect_step(PROOF, "0 5 * * * UTC", generation(), day(number)));
         assert_eq!(state.backups[PROOF].overdue(), "2027-01-02T05:00:00Z".parse().ok());
+    }
+
+    #[test]
+    fn one_long_shutdown_makes_no_backup_overdue_and_a_nightly_one_does() {
+        for (is_nightly, is_overdue) in [(false, false), (true, true)] {
+            let mut state = State::new("uid");
+            state.expect_step(BACKUP, "0 3 * * * UTC", generation(), day(1));
+            for night in 2..10 {
+                state.emptied = Some(day(if is_nightly { night - 1 } else { 1 }));
+                state.skip_step(BACKUP, day(night));
+            }
+            let run = &state.backups[BACKUP];
+            assert_eq!((run.overdue() < Some(day(10)), run.failed), (is_overdue, false));
+            state.end_step(BACKUP, day(10), true);
+            assert_eq!(state.backups[BACKUP].slept, None);
+        }
     }
 
     #[test]

@@ -20,9 +20,16 @@ const SCALES: [(SignedDuration, SignedDuration); 4] = [
     (SignedDuration::from_hours(24), TWO_DAYS),
 ];
 
-/// The used bytes at the ends of the last periods, for each scale.
+/// The readings at the ends of the last periods, for each scale.
 #[derive(Debug, Default)]
-pub(super) struct Growth([VecDeque<(Timestamp, u64)>; SCALES.len()]);
+pub(super) struct Growth([VecDeque<Mark>; SCALES.len()]);
+
+#[derive(Debug)]
+struct Mark {
+    at: Timestamp,
+    used: u64,
+    free: u64,
+}
 
 /// How long the free space lasts.
 pub(super) struct Estimate {
@@ -31,15 +38,15 @@ pub(super) struct Estimate {
 }
 
 impl Growth {
-    pub(super) fn take(&mut self, used: u64, now: Timestamp) {
+    pub(super) fn take(&mut self, used: u64, free: u64, now: Timestamp) {
         for (marks, (period, _)) in self.0.iter_mut().zip(SCALES) {
-            if marks.back().is_some_and(|(at, _)| now.duration_since(*at).abs() < period) {
+            if marks.back().is_some_and(|last| now.duration_since(last.at).abs() < period) {
                 continue;
             }
             if marks.len() > PERIODS {
                 marks.pop_front();
             }
-            marks.push_back((now, used));
+            marks.push_back(Mark { at: now, used, free });
         }
     }
 
@@ -54,11 +61,12 @@ impl Growth {
     }
 }
 
-fn time_left(marks: &VecDeque<(Timestamp, u64)>, free: u64) -> Option<SignedDuration> {
+fn time_left(marks: &VecDeque<Mark>, free: u64) -> Option<SignedDuration> {
     let mut longest = 0;
-    for ((began, before), (ended, after)) in marks.iter().zip(marks.iter().skip(1)) {
-        let seconds = u128::try_from(ended.duration_since(*began).as_secs()).ok()?;
-        let grown = u128::from(after.saturating_sub(*before));
+    for (before, after) in marks.iter().zip(marks.iter().skip(1)) {
+        let seconds = u128::try_from(after.at.duration_since(before.at).as_secs()).ok()?;
+        // On ZFS, snapshots and neighbours take free space without counting as used.
+        let grown = u128::from(after.used.saturating_sub(before.used).max(before.free.saturating_sub(after.free)));
         longest = longest.max((u128::from(free) * seconds).checked_div(grown)?);
     }
     i64::try_from(longest).ok().filter(|_| marks.len() > PERIODS).map(SignedDuration::from_secs)

@@ -6,13 +6,16 @@ use guardian_hook::protocol::{FileSystem, Usage};
 use jiff::{SignedDuration, Timestamp};
 
 use super::growth::Growth;
-use crate::ledger::{MemoryUse, PodUse, Reserve, VolumeUse};
+use super::place::EVICTION;
+use crate::ledger::{MemoryUse, Place, PodUse, Reserve, VolumeUse};
 use crate::quantity::percent;
 
 /// The lowest use of memory in this time counts, so that a dump or a large query raises no alarm.
 const MEMORY_PERIOD: SignedDuration = SignedDuration::from_secs(30);
 /// From this percentage on, small changes matter.
 const HIGH: u64 = 80;
+/// From this percentage on, each further percent of a volume is stored.
+const CLOSE_TO_WARNING: u64 = 70;
 /// After this time, a meter has seen enough of a volume to tell whether it is full within two days.
 const LEARNING: SignedDuration = SignedDuration::from_hours(7);
 
@@ -32,6 +35,8 @@ pub struct Meter {
 pub struct Metered {
     /// What the pod uses, as far as it has been read.
     pub used: PodUse,
+    /// The same volumes, with the forecasts that hold if they are on the node's own disk.
+    as_node_disks: BTreeMap<String, VolumeUse>,
     /// When a volume was first read.
     pub since: Option<Timestamp>,
     /// Whether the container is known to have no memory limit.
@@ -48,21 +53,27 @@ impl Meter {
     /// Takes a reading of the volume with this name.
     pub fn read_volume(&mut self, name: &str, reading: &FileSystem, now: Timestamp) -> bool {
         self.result.since.get_or_insert(now);
-        let before = self.result.used.volumes.get(name);
         let growth = self.growths.entry(name.to_owned()).or_default();
-        growth.take(reading.bytes, now);
         let free = reading.limit_bytes.saturating_sub(reading.bytes);
-        let estimate = growth.estimate(free, before.is_some_and(|before| before.fills_soon));
-        let volume = VolumeUse {
-            used: reading.bytes,
-            size: reading.limit_bytes,
-            inodes: percent(reading.inodes, reading.limit_inodes),
-            fills_soon: estimate.as_ref().is_some_and(|estimate| estimate.is_soon),
-            full_at: estimate.and_then(|estimate| now.checked_add(estimate.left).ok()),
-        };
-        let is_news = before.is_none_or(|before| volume_differs(before, &volume, now));
-        if is_news {
-            self.result.used.volumes.insert(name.to_owned(), volume);
+        growth.take(reading.bytes, free, now);
+        let kept_free_by_kubelet = reading.limit_bytes / 100 * (100 - EVICTION);
+        let until_eviction = free.checked_sub(kept_free_by_kubelet).unwrap_or(free);
+        let mut is_news = false;
+        for (volumes, room) in [(&mut self.result.used.volumes, free), (&mut self.result.as_node_disks, until_eviction)] {
+            let before = volumes.get(name);
+            let estimate = growth.estimate(room, before.is_some_and(|before| before.fills_soon));
+            let volume = VolumeUse {
+                used: reading.bytes,
+                size: reading.limit_bytes,
+                inodes: percent(reading.inodes, reading.limit_inodes),
+                fills_soon: estimate.as_ref().is_some_and(|estimate| estimate.is_soon),
+                full_at: estimate.and_then(|estimate| now.checked_add(estimate.left).ok()),
+                place: Place::Ordinary,
+            };
+            if before.is_none_or(|before| volume_differs(before, &volume, now)) {
+                volumes.insert(name.to_owned(), volume);
+                is_news = true;
+            }
         }
         is_news
     }
@@ -106,13 +117,22 @@ impl Meter {
 
 impl Metered {
     /// Brings what the ledger has up to date. A new controller or pod begins with an empty meter, which must not end a warning.
-    pub(crate) fn update(&self, stored: &mut PodUse, warned_since: Option<Timestamp>, now: Timestamp) {
+    /// `place` gets the name of a volume and its measured size, and may not know the answer.
+    pub(crate) fn update(
+        &self,
+        stored: &mut PodUse,
+        place: impl Fn(&str, u64) -> Option<Place>,
+        warned_since: Option<Timestamp>,
+        now: Timestamp,
+    ) {
         let inherits_warning =
             |since: Timestamp| now.duration_since(since) < LEARNING && warned_since.is_some_and(|at| at < since);
         for (name, read) in &self.used.volumes {
             let known = stored.volumes.entry(name.clone()).or_insert(*read);
+            let place = place(name, read.size).unwrap_or(known.place);
+            let read = self.as_node_disks.get(name).filter(|_| place == Place::NodeDisk).unwrap_or(read);
             let may_still_fill = known.fills_soon && read.free() <= known.free() && known.full_at > Some(now);
-            let mut volume = *read;
+            let mut volume = VolumeUse { place, ..*read };
             if !read.fills_soon && may_still_fill && self.since.is_some_and(inherits_warning) {
                 volume = VolumeUse { full_at: known.full_at, fills_soon: true, ..volume };
             }
@@ -144,6 +164,9 @@ fn volume_differs(before: &VolumeUse, after: &VolumeUse, now: Timestamp) -> bool
         || before.size.abs_diff(after.size) >= step
         || before.inodes.abs_diff(after.inodes) >= 2
         || before.is_full() != after.is_full()
+        // The pods on one disk have to reach a threshold together.
+        || after.percent() >= CLOSE_TO_WARNING && after.percent() > before.percent()
+        || before.place != after.place
         || before.fills_soon != after.fills_soon
         || has_other_estimate
 }

@@ -1,10 +1,13 @@
 //! When a pod is short of disk space or memory, and what its owner can do.
 
-use crate::ledger::{MemoryUse, PodUse, ReserveState, VolumeUse};
+use super::place::EVICTION;
+use crate::ledger::{MemoryUse, Place, PodUse, ReserveState, VolumeUse};
 use crate::quantity::{rounded, size};
 
 /// The percentage from which something is nearly used up.
 const NEARLY: u64 = 85;
+/// The threshold for a folder on a node's own disk.
+const BEFORE_EVICTION: u64 = EVICTION - 10;
 /// The threshold for a volume with plenty of free bytes, and for a server that restricts its own memory.
 const ALMOST: u64 = 97;
 /// The threshold for memory in general. A server with a heap or a cache of a fixed size may well stay just below it.
@@ -15,6 +18,29 @@ const UNBOUNDED: u64 = 75;
 const PLENTY: u64 = 50 << 30;
 /// A warning ends this many percentage points below its threshold.
 const HYSTERESIS: u64 = 3;
+
+/// What helps against a lack of memory.
+pub(crate) const MORE_MEMORY: &str = "Raise `resources.limits.memory`, or configure the server to use less.";
+
+/// The percentages that a policy sets in place of the defaults.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Thresholds {
+    /// For the bytes and the inodes of each volume.
+    pub volume: Option<u64>,
+    /// For the memory limit of the container.
+    pub memory: Option<u64>,
+}
+
+/// A shortage in one pod.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Warning {
+    pub(crate) shortage: Shortage,
+    /// The name of the volume, or nothing for the memory.
+    pub(crate) volume: String,
+    /// What is short, the remedy, and what the command `reserve` has printed.
+    pub(crate) text: String,
+    pub(crate) remedy: String,
+}
 
 /// What can run out, the most urgent first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -30,6 +56,9 @@ pub enum Shortage {
 }
 
 impl Shortage {
+    /// All of them.
+    pub const ALL: [Self; 4] = [Self::VolumeFull, Self::VolumeFilling, Self::Inodes, Self::Memory];
+
     /// Its name in the ledger and in the metrics.
     #[must_use]
     pub const fn rule(self) -> &'static str {
@@ -41,66 +70,104 @@ impl Shortage {
         }
     }
 
-    /// The shortages of a pod, with their messages. `templates` are the names in `volumeClaimTemplates`.
-    pub(crate) fn of(pod: &PodUse, templates: &[String], is_reported: impl Fn(Self) -> bool) -> Vec<(Self, String)> {
+    /// The shortages of a pod. `templates` are the names in `volumeClaimTemplates`.
+    pub(crate) fn of(
+        pod: &PodUse,
+        templates: &[String],
+        thresholds: Thresholds,
+        is_reported: impl Fn(Self) -> bool,
+    ) -> Vec<Warning> {
         let margin = |shortage| if is_reported(shortage) { HYSTERESIS } else { 0 };
         let released = pod.reserve.as_ref().filter(|reserve| reserve.state == ReserveState::Released);
         let fullest = pod.volumes.iter().min_by_key(|(_, volume)| volume.free()).map(|(name, _)| name);
         let mut found = Vec::new();
         for (name, volume) in &pod.volumes {
-            let enlarge = how_to_enlarge(name, volume, templates.contains(name));
-            if let Some(reserve) = released.filter(|_| fullest == Some(name)) {
-                found
-                    .push((Self::VolumeFull, format!("The volume {name} has run out of disk space. {enlarge} {}", reserve.text)));
-            } else if volume.inodes + margin(Self::Inodes) >= NEARLY && volume.inodes > volume.percent() {
-                let text = format!("The volume {name} has used {} % of its inodes, and each new file needs one.", volume.inodes);
-                found.push((Self::Inodes, format!("{text} {enlarge}")));
-            } else if volume.is_full() {
-                found.push((Self::VolumeFull, format!("The volume {name} has run out of disk space. {enlarge}")));
-            } else if volume.fills_soon || is_nearly_full(volume, margin(Self::VolumeFilling)) {
-                found.push((Self::VolumeFilling, format!("The volume {name} {}. {enlarge}", how_full(volume))));
-            }
+            let released = released.filter(|_| fullest == Some(name));
+            let lacks_inodes = volume.inodes + margin(Self::Inodes) >= thresholds.volume.unwrap_or(NEARLY);
+            let (shortage, state) = if released.is_none() && lacks_inodes && volume.inodes > volume.percent() {
+                (Self::Inodes, format!("has used {} % of its inodes, and each new file needs one", volume.inodes))
+            } else if released.is_some() || volume.is_full() {
+                (Self::VolumeFull, "has run out of disk space".to_owned())
+            } else if volume.fills_soon || is_nearly_full(volume, thresholds, margin(Self::VolumeFilling)) {
+                (Self::VolumeFilling, how_full(volume))
+            } else {
+                continue;
+            };
+            let facts = match (volume.place, &pod.node) {
+                (Place::NodeDisk, Some(node)) => {
+                    format!("The volume {name} is a folder on the disk of the node {node}, which {state}.")
+                }
+                _ => format!("The volume {name} {state}."),
+            };
+            let remedy = how_to_make_room(name, volume, templates.contains(name));
+            let text = match released {
+                Some(reserve) => format!("{facts} {remedy} {}", reserve.text),
+                None => format!("{facts} {remedy}"),
+            };
+            found.push(Warning { shortage, volume: name.clone(), text, remedy });
         }
-        let memory = pod.memory.filter(|memory| is_near_limit(memory, margin(Self::Memory)));
-        found.extend(memory.map(|memory| (Self::Memory, about_memory(&memory))));
+        let memory = pod.memory.filter(|memory| is_near_limit(memory, thresholds, margin(Self::Memory)));
+        found.extend(memory.map(|memory| about_memory(&memory)));
         found
     }
 }
 
-fn is_nearly_full(volume: &VolumeUse, margin: u64) -> bool {
+fn is_nearly_full(volume: &VolumeUse, thresholds: Thresholds, margin: u64) -> bool {
     let has_plenty = volume.free() >= PLENTY + PLENTY * margin / (100 - NEARLY);
-    volume.percent() + margin >= if has_plenty { ALMOST } else { NEARLY }
+    let default = match volume.place {
+        Place::NodeDisk => BEFORE_EVICTION,
+        _ if has_plenty => ALMOST,
+        _ => NEARLY,
+    };
+    volume.percent() + margin >= thresholds.volume.unwrap_or(default)
 }
 
-fn is_near_limit(memory: &MemoryUse, margin: u64) -> bool {
-    let threshold = match memory.own_limit {
+fn is_near_limit(memory: &MemoryUse, thresholds: Thresholds, margin: u64) -> bool {
+    let default = match memory.own_limit {
         Some(own) if (1..memory.limit).contains(&own) => ALMOST,
         Some(_) => UNBOUNDED,
         None => MEMORY,
     };
-    memory.percent() + margin >= threshold
+    let threshold = thresholds.memory.unwrap_or(default);
+    threshold < 100 && memory.percent() + margin >= threshold
 }
 
 fn how_full(volume: &VolumeUse) -> String {
+    let nears_eviction = volume.place == Place::NodeDisk && volume.percent() < EVICTION;
+    let event = if nears_eviction { format!("reaches {EVICTION} %") } else { "is full".to_owned() };
     let forecast =
-        volume.full_at.map(|at| format!(", and at its present growth it is full at {}", at.strftime("%Y-%m-%dT%H:%MZ")));
+        volume.full_at.map(|at| format!(", and at its present growth it {event} at {}", at.strftime("%Y-%m-%dT%H:%MZ")));
     format!("is {} % full, with {} free{}", volume.percent(), rounded(volume.free()), forecast.unwrap_or_default())
 }
 
-fn how_to_enlarge(name: &str, volume: &VolumeUse, is_template: bool) -> String {
+/// What gives a volume more room, in sentences. `is_template` says whether its PVC is from `volumeClaimTemplates`.
+pub(crate) fn how_to_make_room(name: &str, volume: &VolumeUse, is_template: bool) -> String {
     let larger = size(volume.size.saturating_add(volume.size / 2).div_ceil(1 << 30) << 30);
-    if is_template {
-        format!("Enlarge it, for example with `volumes: {{{name}: {{size: {larger}}}}}` in the policy.")
-    } else {
-        format!("Enlarge its PVC, for example to {larger}.")
+    match volume.place {
+        Place::NodeDisk => {
+            "Delete data, logs or unused images on that node, or enlarge its disk. A larger PVC does not help.".to_owned()
+        }
+        Place::SharedDisk => {
+            "It is a folder on a shared disk, so a larger PVC does not help. Delete files on that disk, or enlarge the disk."
+                .to_owned()
+        }
+        Place::FixedSize => {
+            "Its StorageClass cannot expand it. Delete data, or set `allowVolumeExpansion` in that class if its driver \
+                             supports that. Otherwise, restore a backup into a new StatefulSet with more room."
+                .to_owned()
+        }
+        Place::Ordinary if is_template => {
+            format!("Enlarge it, for example with `volumes: {{{name}: {{size: {larger}}}}}` in the policy.")
+        }
+        Place::Ordinary => format!("Enlarge its PVC, for example to {larger}."),
     }
 }
 
-fn about_memory(memory: &MemoryUse) -> String {
-    format!(
-        "The container uses {} % of its memory limit of {}, at which the kernel kills it. Raise `resources.limits.memory`, or \
-         configure the server to use less.",
+fn about_memory(memory: &MemoryUse) -> Warning {
+    let text = format!(
+        "The container uses {} % of its memory limit of {}, at which the kernel kills it. {MORE_MEMORY}",
         memory.percent(),
         rounded(memory.limit)
-    )
+    );
+    Warning { shortage: Shortage::Memory, volume: String::new(), text, remedy: MORE_MEMORY.to_owned() }
 }

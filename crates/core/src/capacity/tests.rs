@@ -1,8 +1,8 @@
 use guardian_hook::protocol::{FileSystem, Usage};
 use jiff::{SignedDuration, Timestamp};
 
-use super::{Meter, Shortage};
-use crate::ledger::{MemoryUse, PodUse, Reserve, VolumeUse};
+use super::{Meter, Shortage, Thresholds};
+use crate::ledger::{MemoryUse, Place, PodUse, Reserve, VolumeUse};
 
 const MIB: u64 = 1 << 20;
 const GIB: u64 = 1 << 30;
@@ -17,7 +17,7 @@ fn disk(bytes: u64, limit_bytes: u64) -> FileSystem {
 }
 
 fn shortages(pod: &PodUse, is_reported: bool) -> Vec<Shortage> {
-    Shortage::of(pod, &[], |_| is_reported).into_iter().map(|(shortage, _)| shortage).collect()
+    Shortage::of(pod, &[], Thresholds::default(), |_| is_reported).into_iter().map(|warning| warning.shortage).collect()
 }
 
 /// The first minute of a week in which a volume of 100 GiB has a warning.
@@ -68,6 +68,36 @@ fn steady_growth_is_announced_early_and_a_nightly_import_is_not() {
 }
 
 #[test]
+fn free_space_that_others_take_is_forecast_too() {
+    let mut meter = Meter::default();
+    for now in 0..4 {
+        meter.read_volume("data", &disk(GIB, 100 * GIB - now * 6 * GIB), minute(now));
+    }
+    assert_eq!(shortages(&meter.result().used, false), [Shortage::VolumeFilling]);
+}
+
+#[test]
+fn the_forecast_for_the_disk_of_a_node_aims_at_the_eviction() {
+    let mut meter = Meter::default();
+    for now in 0..4 {
+        meter.read_volume("data", &disk((59 + 2 * now) * GIB, 100 * GIB), minute(now));
+    }
+    let forecast = |place| {
+        let mut stored = PodUse::default();
+        meter.result().update(&mut stored, |_, _| Some(place), None, minute(3));
+        (stored.volumes["data"].fills_soon, stored.volumes["data"].full_at.map(|at| at.as_second() / 60))
+    };
+    assert_eq!([forecast(Place::NodeDisk), forecast(Place::SharedDisk)], [(true, Some(13)), (false, Some(20))]);
+}
+
+#[test]
+fn a_policy_moves_the_threshold_for_memory() {
+    let pod = PodUse { memory: Some(MemoryUse { used: 94, limit: 100, own_limit: None }), ..PodUse::default() };
+    let warns = |memory| !Shortage::of(&pod, &[], Thresholds { memory, volume: None }, |_| false).is_empty();
+    assert_eq!([None, Some(94), Some(95)].map(warns), [true, true, false]);
+}
+
+#[test]
 fn small_changes_cost_no_write() {
     let mut meter = Meter::default();
     let changes = (0..DAY).filter(|now| meter.read_volume("data", &disk(GIB + now % 3 * 16 * MIB, 8 * GIB), minute(*now)));
@@ -77,11 +107,12 @@ fn small_changes_cost_no_write() {
 #[test]
 fn a_new_meter_keeps_a_forecast_until_there_is_more_room() {
     let fills_soon = |size| {
-        let volume = VolumeUse { used: 60 * GIB, size: 100 * GIB, inodes: 0, full_at: Some(minute(DAY)), fills_soon: true };
+        let volume =
+            VolumeUse { used: 60 * GIB, size: 100 * GIB, full_at: Some(minute(DAY)), fills_soon: true, ..VolumeUse::default() };
         let mut stored = PodUse { volumes: [("data".to_owned(), volume)].into(), ..PodUse::default() };
         let mut meter = Meter::default();
         meter.read_volume("data", &disk(62 * GIB, size), minute(10));
-        meter.result().update(&mut stored, Some(minute(0)), minute(10));
+        meter.result().update(&mut stored, |_, _| None, Some(minute(0)), minute(10));
         stored.volumes["data"].fills_soon
     };
     assert!(fills_soon(100 * GIB));
@@ -106,7 +137,8 @@ fn memory_counts_without_peaks_and_a_cache_may_reach_its_own_limit() {
 fn a_released_reserve_is_a_full_volume_and_enlarging_it_comes_first() {
     let pod = PodUse { reserve: Reserve::parse("released: Or delete.", "u"), ..with_volume(200 * MIB, 300 * MIB, 1) };
     let text = "The volume data has run out of disk space. Enlarge it, for example with `volumes: {data: {size: 1Gi}}` in the policy. Or delete.";
-    assert_eq!(Shortage::of(&pod, &["data".to_owned()], |_| false), [(Shortage::VolumeFull, text.to_owned())]);
+    let warnings = Shortage::of(&pod, &["data".to_owned()], Thresholds::default(), |_| false);
+    assert_eq!((warnings.len(), warnings[0].shortage, warnings[0].text.as_str()), (1, Shortage::VolumeFull, text));
     assert_eq!(shortages(&PodUse { reserve: Reserve::parse("held: 64 MiB", "u"), ..pod }, false), []);
 }
 

@@ -39,6 +39,9 @@ pub struct PodUse {
     /// What the policy's command `reserve` has printed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reserve: Option<Reserve>,
+    /// Its node, if one of its volumes is a folder on that node's own disk.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub node: Option<String>,
 }
 
 /// The file system of a volume.
@@ -51,12 +54,37 @@ pub struct VolumeUse {
     pub size: u64,
     /// The percentage of the inodes that are used.
     pub inodes: u64,
-    /// When its present growth will have filled it.
+    /// When its present growth will have filled it. A node's own disk counts as full when the kubelet evicts pods.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub full_at: Option<Timestamp>,
     /// Whether that is soon, and the growth has lasted long enough to be believed.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub fills_soon: bool,
+    /// What kind of storage it is.
+    #[serde(skip_serializing_if = "Place::is_ordinary")]
+    pub place: Place,
+}
+
+/// The kind of storage decides when a volume is reported, and what helps.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Place {
+    /// It has a file system of its own, and its StorageClass cannot expand it.
+    FixedSize,
+    /// It is a folder in a larger file system, such as an NFS share.
+    SharedDisk,
+    /// It is a folder on the disk whose free space the kubelet watches.
+    NodeDisk,
+    /// Nothing is known that keeps its PVC from growing.
+    #[default]
+    #[serde(other)]
+    Ordinary,
+}
+
+impl Place {
+    fn is_ordinary(&self) -> bool {
+        *self == Self::Ordinary
+    }
 }
 
 /// The memory of a container.

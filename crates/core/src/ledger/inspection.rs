@@ -82,6 +82,12 @@ pub struct Reported {
     pub pods: BTreeSet<u32>,
     /// When the first of them reported it.
     pub since: Timestamp,
+    /// For a shortage: the volume, or nothing if it is about memory.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub volume: String,
+    /// For a shortage: the part of the text that says what helps.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub remedy: String,
 }
 
 impl Inspection {

@@ -28,6 +28,9 @@ pub struct TaskRun {
     /// When the schedule was first seen.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub since: Option<Timestamp>,
+    /// For a step of backups: when the shutdown began that has first kept it from running, since its last run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub slept: Option<Timestamp>,
     /// For a step of backups: the [generation](crate::backup::steps::generation) of its CronJob.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub generation: u32,

@@ -154,6 +154,8 @@ pub struct Policy {
     pub unblocks: bool,
     /// The least size of the PVCs in bytes, by their name in `volumeClaimTemplates`.
     pub volumes: BTreeMap<String, u64>,
+    /// The use from which a volume or the memory is reported.
+    pub warn_at: crate::capacity::Thresholds,
     /// The commands of `guardian drill`. See [`Policy::drill_commands`].
     pub drill: Option<Arc<Drill>>,
     /// What is valid, but can hardly be meant, in the order of the text. See [`Policy::warnings`].

@@ -100,6 +100,7 @@ fn new_syntax(document: &Document) -> Option<&'static str> {
     let syntax = [
         ("the key `monitor`", document.monitor.is_some()),
         ("the key `reserve`", document.reserve.is_some()),
+        ("the key `warnAt`", document.warn_at.is_some()),
         ("the key `sharedFunctions`", document.shared_functions.is_some()),
         ("`times` without `within`", conditions.any(lacks_period)),
     ];
@@ -212,6 +213,7 @@ impl Check<'_> {
             update: document.update.and_then(|u| self.update(u)),
             unblocks,
             volumes: self.volumes(document.volumes),
+            warn_at: document.warn_at.map(|written| self.thresholds(written)).unwrap_or_default(),
             drill: document.drill.map(|drill| Arc::new(self.drill(drill))),
             doubts: Vec::new(),
         };

@@ -92,8 +92,19 @@ pub(super) struct Document {
     pub(super) update: Option<Update>,
     /// [Sizes of the PVCs](volumes.md#grow-a-volume), by their name in `volumeClaimTemplates`
     pub(super) volumes: Option<BTreeMap<String, Volume>>,
+    /// The use from which a volume or the memory is [reported](running-out.md#warnings-for-every-policy)
+    pub(super) warn_at: Option<WarnAt>,
     /// Commands with which [`guardian drill`](drill.md#commands-of-your-own) writes to a copy of the database, and checks its members
     pub(super) drill: Option<Spanned<drill::Drill>>,
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub(super) struct WarnAt {
+    /// Percentage of a volume's bytes or inodes, such as `90%`. Default: 85%, or 75% on a node's own disk
+    pub(super) volume: Option<Spanned<Scalar>>,
+    /// Percentage of the container's memory limit. With `100%`, only a kill is reported. Default: 90%
+    pub(super) memory: Option<Spanned<Scalar>>,
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]

@@ -74,7 +74,13 @@ impl World<'_> {
         let containers: BTreeMap<String, Container> =
             self.subject.resources.iter().map(|(name, resources)| (name.clone(), made(resources))).collect();
         let pod = Pod {
-            node: Some(Node { name: format!("node-of-{name}"), boot: "1".to_owned(), silent_since: None, cordoned: false }),
+            node: Some(Node {
+                name: format!("node-of-{name}"),
+                boot: "1".to_owned(),
+                silent_since: None,
+                cordoned: false,
+                disk_bytes: 0,
+            }),
             serving: self.observed.set.serves.then_some(true),
             first_container: self.subject.containers.first().cloned().unwrap_or_default(),
             containers,

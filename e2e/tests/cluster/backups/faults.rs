@@ -83,6 +83,20 @@ async fn a_dump_that_fails_or_is_cut_off_is_not_stored_but_one_without_a_control
 }
 
 #[tokio::test]
+async fn a_database_that_is_shut_down_fails_no_backup() -> Outcome {
+    with_file(&[], async |_, jobs| {
+        jobs.ns.kubectl.run(&["scale", "statefulset/db", "--replicas=0"]).await?.ok()?;
+        jobs.ns.until_ledger("db", "it is shut down", |ledger| ledger.state.emptied.map(drop).ok_or_else(String::new)).await?;
+        for step in ["backup", "proof"] {
+            jobs.succeeds(step, "is shut down, so this run is skipped").await?;
+        }
+        assert_eq!(jobs.status().await?["problems"].to_string(), "[]");
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
 async fn a_bucket_that_fails_in_the_middle_leaves_no_backup_and_the_next_one_works() -> Outcome {
     with_file(&["--no-proof"], async |bucket, jobs| {
         let name = jobs.paused_backup().await?;

@@ -41,9 +41,9 @@ async fn post(name: &str, status: u16, secret: &[(&str, &str)]) -> (Result<(), S
         stream.write_all(format!("HTTP/1.1 {status} X\r\ncontent-length: 0\r\n\r\n").as_bytes()).await.ok()?;
         stream.flush().await.ok().map(|()| read)
     };
-    let message = Message::test();
-    let (result, read) = tokio::join!(receiver.post(&message), serve);
-    (result, read.unwrap_or_default())
+    let message = Style::default().test();
+    let (result, read) = tokio::join!(receiver.post(Format::Slack, &message), serve);
+    (result.map_err(|refusal| refusal.why), read.unwrap_or_default())
 }
 
 #[tokio::test]

@@ -185,7 +185,7 @@ fn a_container_that_came_back_on_another_boot_of_its_node_was_restarted_with_it(
         ("boot-1", "", R::Crash),
     ] {
         let mut pod = pod("a", "r1");
-        pod.node = Some(Node { name: "node-1".into(), boot: now.into(), silent_since: None, cordoned: false });
+        pod.node = Some(Node { name: "node-1".into(), boot: now.into(), silent_since: None, cordoned: false, disk_bytes: 0 });
         let answered = Start { boot: before.into(), ..start("a", "r1") };
         let evidence = seen(&pod, &container, Some(&answered));
         assert_eq!(classify(&evidence).reason, expected, "{before} {now}");

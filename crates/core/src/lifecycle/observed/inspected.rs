@@ -27,7 +27,7 @@ pub struct Inspected {
     pub findings: Vec<(String, String)>,
     /// The bytes of memory to which the server restricts itself.
     pub memory_limit: Option<u64>,
-    /// Whether `inspect` has not answered, so that its earlier findings may still hold.
+    /// Whether `inspect` has not answered, or has printed `partial`, so that its earlier findings may still hold.
     pub is_partial: bool,
 }
 
@@ -96,6 +96,7 @@ impl Inspected {
         match key {
             "version" => server.version = Some(value),
             "memory" => self.memory_limit = value.parse().ok(),
+            "partial" => self.is_partial = true,
             "libc" => server.libc = Some(value),
             "folder" if server.other_folders.len() < MOST => server.other_folders.extend(server.folder.replace(value)),
             "limits" => server.has_unknown_limits = value == "unknown",

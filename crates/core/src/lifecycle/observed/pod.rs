@@ -94,6 +94,8 @@ pub struct Node {
     pub silent_since: Option<Timestamp>,
     /// `spec.unschedulable`: whether it gets no new pods, as before a drain.
     pub cordoned: bool,
+    /// `status.capacity.ephemeral-storage`: the bytes of the file system that the kubelet uses. It is 0 if that is unknown.
+    pub disk_bytes: u64,
 }
 
 /// One of `status.containerStatuses`.

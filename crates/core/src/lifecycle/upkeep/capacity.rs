@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::inspection;
-use crate::capacity::Shortage;
-use crate::ledger::{Capacity, PodUse, Reported, ReserveState};
+use crate::capacity::{Shortage, place_of};
+use crate::ledger::{Capacity, Place, PodUse, Reported, ReserveState};
 use crate::lifecycle::driver::change::Change;
 use crate::lifecycle::driver::step::Step;
 use crate::lifecycle::driver::view::{Decision, View};
@@ -37,7 +37,16 @@ fn measurements(view: &View<'_>, policy: &Policy) -> BTreeMap<u32, PodUse> {
     let mut pods = view.ledger.capacity.pods.clone();
     for (ordinal, metered) in &view.observed.metered {
         let warned_since = reported(view, *ordinal, Shortage::VolumeFilling).map(|problem| problem.since);
-        metered.update(pods.entry(*ordinal).or_default(), warned_since, view.now);
+        let node = view.observed.pods.get(ordinal).and_then(|pod| pod.node.as_ref());
+        let place = |volume: &str, measured: u64| {
+            let storage = view.observed.storage.get(&(*ordinal, volume.to_owned()))?;
+            Some(place_of(measured, *storage, node?.disk_bytes))
+        };
+        let used = pods.entry(*ordinal).or_default();
+        metered.update(used, place, warned_since, view.now);
+        if let Some(node) = node {
+            used.node = used.volumes.values().any(|volume| volume.place == Place::NodeDisk).then(|| node.name.clone());
+        }
     }
     for (ordinal, pod) in &mut pods {
         pod.volumes.retain(|name, _| set.claim_mounts().any(|mount| mount.volume == *name));
@@ -59,10 +68,16 @@ fn problems(view: &View<'_>, policy: &Policy, pods: &BTreeMap<u32, PodUse>) -> V
     for (ordinal, pod) in pods {
         let earlier = |shortage| reported(view, *ordinal, shortage);
         let pod = as_reported(view, policy, *ordinal, pod.clone());
-        for (shortage, text) in Shortage::of(&pod, &view.observed.set.claims, |shortage| earlier(shortage).is_some()) {
-            let since = earlier(shortage).map_or(view.now, |problem| problem.since);
-            let new = Reported { rule: shortage.rule().to_owned(), text: text.clone(), since, ..Reported::default() };
-            found.entry((shortage, text)).or_insert(new).pods.insert(*ordinal);
+        for warning in Shortage::of(&pod, &view.observed.set.claims, policy.warn_at, |shortage| earlier(shortage).is_some()) {
+            let new = Reported {
+                rule: warning.shortage.rule().to_owned(),
+                text: warning.text.clone(),
+                since: earlier(warning.shortage).map_or(view.now, |problem| problem.since),
+                volume: warning.volume,
+                remedy: warning.remedy,
+                ..Reported::default()
+            };
+            found.entry((warning.shortage, warning.text)).or_insert(new).pods.insert(*ordinal);
         }
     }
     found.into_values().take(MOST_PROBLEMS).collect()
@@ -71,7 +86,8 @@ fn problems(view: &View<'_>, policy: &Policy, pods: &BTreeMap<u32, PodUse>) -> V
 /// Leaves out the forecast for a volume that grows by itself, and the advice of a server that no longer runs.
 fn as_reported(view: &View<'_>, policy: &Policy, ordinal: u32, mut used: PodUse) -> PodUse {
     for (name, volume) in &mut used.volumes {
-        volume.fills_soon &= !policy.rules.iter().any(|rule| can_grow(view, rule, ordinal, name));
+        let is_enlarged = volume.place == Place::Ordinary && policy.rules.iter().any(|rule| can_grow(view, rule, ordinal, name));
+        volume.fills_soon &= !is_enlarged;
     }
     let has_crashed = view.observed.pods.get(&ordinal).is_some_and(|pod| view.has_crashed(pod));
     if let Some(reserve) = used.reserve.as_mut().filter(|_| has_crashed) {
@@ -100,7 +116,7 @@ mod tests {
     use crate::capacity::Meter;
     use crate::ledger::VolumeUse;
     use crate::lifecycle::tests::example::{Example, policy_of};
-    use crate::lifecycle::{Disk, Mount};
+    use crate::lifecycle::{Disk, Mount, Node, Storage};
 
     fn measure(example: &mut Example, percent: u64) {
         let mut meter = Meter::default();
@@ -124,6 +140,40 @@ mod tests {
             example.ledger.state.capacity.pods.entry(0).or_default().volumes.insert("data".into(), volume);
             example.pass();
             assert_eq!(example.ledger.state.capacity.problems.len(), problems, "{max}");
+        }
+    }
+
+    #[test]
+    fn the_threshold_and_the_advice_fit_the_storage() {
+        for (claim_size, is_fixed, node_disk, policy, percent, expected) in [
+            (2, true, 105, "", 74, None),
+            (2, true, 105, "", 75, Some("is a folder on the disk of the node node-1, which is 75 % full")),
+            (2, true, 105, "warnAt: {volume: 92%}", 91, None),
+            (2, true, 30, "", 84, None),
+            (2, true, 30, "", 85, Some("a larger PVC does not help")),
+            (100, true, 105, "", 85, Some("Its StorageClass cannot expand it")),
+            (100, false, 105, "warnAt: {volume: 60%}", 60, Some("Enlarge its PVC")),
+        ] {
+            let mut example = Example::at_rest(2);
+            example.policy = Some(policy_of(policy));
+            example.observed.set.other_claims.0.push(Mount {
+                container: "db".into(),
+                volume: "data".into(),
+                path: "/data".into(),
+            });
+            example.observed.storage.insert((1, "data".into()), Storage { size: claim_size << 30, is_fixed });
+            let node = Node {
+                name: "node-1".into(),
+                boot: String::new(),
+                silent_since: None,
+                cordoned: false,
+                disk_bytes: node_disk << 30,
+            };
+            example.observed.pods.get_mut(&1).unwrap().node = Some(node);
+            measure(&mut example, percent);
+            let text = example.ledger.state.capacity.problems.first().map(|problem| problem.text.clone());
+            assert_eq!(text.is_some(), expected.is_some(), "{text:?}");
+            assert!(text.iter().all(|text| text.contains(expected.unwrap())), "{text:?}");
         }
     }
 

@@ -7,7 +7,7 @@ mod failing;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::roles;
-use crate::finding::DATA_NOT_ON_VOLUME;
+use crate::finding::{DATA_NOT_ON_VOLUME, NOT_CHECKED, PASSWORD_REJECTED};
 use crate::ledger::{Inspection, Record, Reported, Server, Verdict};
 use crate::lifecycle::driver::change::Change;
 use crate::lifecycle::driver::step::Step;
@@ -73,22 +73,35 @@ fn server(answers: &Answers<'_>, view: &View<'_>, policy: &Policy) -> Option<Ser
 fn findings(answers: &Answers<'_>, view: &View<'_>) -> Vec<Reported> {
     let ordinals = &view.observed.set.ordinals;
     let mut all = view.ledger.inspection.findings.clone();
-    let is_unanswered = |ordinal: &u32| answers.get(ordinal).is_none_or(|answer| answer.is_partial);
+    let may_hold = |rule: &str, ordinal: &u32| answers.get(ordinal).is_none_or(|answer| leaves_open(answer, rule));
     for finding in &mut all {
         // At zero replicas, the data and its problems are still there.
-        finding.pods.retain(|ordinal| is_unanswered(ordinal) && (ordinals.contains(ordinal) || ordinals.is_empty()));
+        finding.pods.retain(|ordinal| may_hold(&finding.rule, ordinal) && (ordinals.contains(ordinal) || ordinals.is_empty()));
     }
     for (ordinal, answer) in answers.iter().filter(|(ordinal, _)| ordinals.contains(ordinal)) {
         for (rule, text) in &findings_of_pod(*ordinal, answer, view) {
             match all.iter_mut().find(|known| known.rule == *rule && known.text == *text) {
                 Some(known) => drop(known.pods.insert(*ordinal)),
-                None => all.push(Reported { rule: rule.clone(), text: text.clone(), pods: [*ordinal].into(), since: view.now }),
+                None => all.push(Reported {
+                    rule: rule.clone(),
+                    text: text.clone(),
+                    pods: [*ordinal].into(),
+                    since: view.now,
+                    ..Reported::default()
+                }),
             }
         }
     }
     all.retain(|finding| !finding.pods.is_empty());
     all.truncate(MOST_FINDINGS);
     all
+}
+
+/// Whether an answer says nothing about a rule. A script that has found the server's folder has also checked the volume and the passwords.
+fn leaves_open(answer: &Inspected, rule: &str) -> bool {
+    let is_checked = answer.server.folder.is_some() && [DATA_NOT_ON_VOLUME, PASSWORD_REJECTED, NOT_CHECKED].contains(&rule);
+    let is_reported_anew = rule != NOT_CHECKED && answer.findings.iter().any(|(reported, _)| reported == rule);
+    answer.is_partial && !is_checked && !is_reported_anew
 }
 
 /// What a pod has reported, and what its `spec` says about its data folder. A cache and a StatefulSet without PVCs need no volume.
@@ -154,6 +167,18 @@ mod tests {
         assert_eq!(hear(&mut example, &[]), both);
         assert!(hear(&mut example, &[(0, WELL)])[0].starts_with("db-1: "));
         assert_eq!(hear(&mut example, &[(1, WELL)]), [""; 0]);
+    }
+
+    #[test]
+    fn a_partial_answer_ends_only_what_it_has_checked() {
+        let mut example = cluster();
+        hear(&mut example, &[(0, "warning: It fails. [archive-fails]\nerror: It rejects app. [password-rejected]")]);
+        assert_eq!(hear(&mut example, &[(0, "folder: /data\npartial: it has just started")]), ["db-0: It fails."]);
+        assert_eq!(
+            hear(&mut example, &[(0, "warning: It hangs. [archive-fails]\npartial: a query has failed")]),
+            ["db-0: It hangs."]
+        );
+        assert_eq!(hear(&mut example, &[(0, "folder: /data")]), [""; 0]);
     }
 
     #[test]

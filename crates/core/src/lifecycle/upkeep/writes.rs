@@ -8,7 +8,7 @@ use crate::lifecycle::observed::{Pod, ScaleIn, WriteReport, WriteResult};
 use crate::policy::{Policy, Poll};
 use crate::reason::Hold;
 use crate::recognition::Database;
-use crate::stored_sentences::says_login_was_refused;
+use crate::stored_sentences::{says_connections_are_used_up, says_login_was_refused};
 
 const NAME: &str = "writes";
 
@@ -35,6 +35,14 @@ pub(crate) fn report(view: &View<'_>, decision: &mut Decision) {
         None => misdirected_service(view, policy),
     };
     match why {
+        Some(why) if says_connections_are_used_up(&why) => {
+            let effect = "Clients that are connected may still write";
+            decision.hold(
+                NAME,
+                Hold::LoginFailed,
+                format!("all connections are in use, so writes are not checked. {effect}: {why}"),
+            );
+        }
         Some(why) if is_about_login(policy, &why) => {
             let advice = "If the Secret has changed, give the database the same password";
             decision.hold(

@@ -1,8 +1,9 @@
-//! Checks the sizes of volumes.
+//! Checks the sizes of volumes, and the thresholds of warnings.
 
 use std::collections::BTreeMap;
 
-use super::Check;
+use super::{Check, scalars};
+use crate::capacity::Thresholds;
 use crate::policy::problem::Problem;
 use crate::policy::schema;
 use crate::policy::written::value::{Scalar, Spanned};
@@ -19,6 +20,23 @@ impl Check<'_> {
             Some((name, self.volume_size(format!("{path}.size"), &volume.size)?))
         });
         checked.collect()
+    }
+
+    pub(super) fn thresholds(&mut self, written: schema::WarnAt) -> Thresholds {
+        Thresholds {
+            volume: written.volume.and_then(|volume| self.percentage("warnAt.volume", &volume)),
+            memory: written.memory.and_then(|memory| self.percentage("warnAt.memory", &memory)),
+        }
+    }
+
+    fn percentage(&mut self, path: &str, written: &Spanned<Scalar>) -> Option<u64> {
+        let number = written.value.0.strip_suffix('%').and_then(|number| scalars::whole(number.trim_end()));
+        let percent = number.map(u64::from).filter(|percent| (1..=100).contains(percent));
+        if percent.is_none() {
+            let problem = Problem::NotAnAmount(written.value.0.clone(), "a whole percentage from 1% to 100%, such as 90%");
+            self.error(path, written.referenced, problem);
+        }
+        percent
     }
 
     /// Reads a size in bytes.

@@ -80,6 +80,7 @@ statefulSets: [redis]
 group: {name: redis, order: 1}
 identity: {script: rejoin.sh, container: redis, timeout: 5s, every: 10s, on: "role:primary", env: {KEY: id}}
 inspect: {script: rejoin.sh, container: redis, timeout: 5s, every: 30s, on: "role:primary", env: {KEY: facts}}
+warnAt: {volume: 90%, memory: 95%}
 reserve: {script: rejoin.sh, container: redis, timeout: 5s, every: 10s, on: "role:primary", env: {KEY: space}}
 sharedFunctions: true
 monitor: {script: rejoin.sh, checks: [role, inspect], env: {KEY: session}}

@@ -70,6 +70,7 @@ const TABLES: [(&str, &[Part]); 3] = [
             ("inspect.", "Poll", Some("Probe")),
             ("monitor.", "Monitor", Some("Probe")),
             ("volumes.NAME.", "Volume", None),
+            ("warnAt.", "WarnAt", None),
             ("drill.", "Drill", None),
         ],
     ),

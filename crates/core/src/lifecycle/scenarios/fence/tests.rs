@@ -17,7 +17,8 @@ fn on_nodes(hooks: &str) -> Example {
     let mut example = Example::at_rest(3);
     example.policy = Some(policy_with(hooks));
     for (ordinal, pod) in &mut example.observed.pods {
-        pod.node = Some(Node { name: format!("node-{ordinal}"), boot: "b".into(), silent_since: None, cordoned: false });
+        pod.node =
+            Some(Node { name: format!("node-{ordinal}"), boot: "b".into(), silent_since: None, cordoned: false, disk_bytes: 0 });
     }
     example
 }

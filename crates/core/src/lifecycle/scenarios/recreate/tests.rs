@@ -249,7 +249,13 @@ fn a_pod_that_is_going_is_awaited_unless_its_node_is_lost() {
         let began = example.now;
         let going = example.observed.pods.get_mut(&2).unwrap();
         going.deleted = Some(began);
-        going.node = Some(Node { name: "node-2".into(), boot: "b".into(), silent_since: lost.then_some(began), cordoned: false });
+        going.node = Some(Node {
+            name: "node-2".into(),
+            boot: "b".into(),
+            silent_since: lost.then_some(began),
+            cordoned: false,
+            disk_bytes: 0,
+        });
         example.later(60);
         example.crash(0);
         example.pass();

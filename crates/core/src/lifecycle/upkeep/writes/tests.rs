@@ -118,6 +118,20 @@ fn a_refused_login_of_the_hooks_is_no_outage() {
 }
 
 #[test]
+fn a_server_without_a_free_connection_has_no_write_outage() {
+    for error in [
+        "FATAL:  sorry, too many clients already",
+        "ERROR 1040 (HY000): Too many connections",
+        "ERR max number of clients reached",
+    ] {
+        let mut example = cluster("");
+        example.checked(0, WriteResult::Refused(format!("the server cannot be asked: {error}")));
+        assert_eq!(example.outage_after(60), None);
+        assert!(example.decide().holds.iter().any(|held| held.why.starts_with("all connections are in use")), "{error}");
+    }
+}
+
+#[test]
 fn replicas_of_a_primary_in_another_set_get_time_to_reconnect_and_claim_no_outage_of_the_database() {
     let mut example = cluster("");
     example.observed.pods.values_mut().for_each(|pod| pod.role = Some("replica".to_owned()));

@@ -1,0 +1,272 @@
+//! Computes the list of the problems of a StatefulSet.
+
+use std::collections::BTreeMap;
+
+use jiff::{SignedDuration, Timestamp};
+
+use super::namespace::time;
+use super::operation::Operation;
+use super::pod::PodSummary;
+use super::set::{Allowance, SetSummary};
+use crate::backup::postgres::placeholder::Restoring;
+use crate::guard_status::State;
+use crate::ledger::names::FAILOVER;
+use crate::ledger::{self, ExchangeStage, Record, Reported, Verdict};
+use crate::pending::{is_stranded, stranded_advice};
+use crate::problem::{self, Kind, Problem, Severity};
+
+/// An action of the guardian is named with a problem for this long.
+const RECENT: SignedDuration = SignedDuration::from_mins(30);
+/// The hooks and actions with which the guardian repairs a pod.
+const REPAIRS: [&str; 5] = ["recreate", "rejoin", "reinit", "resize", "fence"];
+
+impl SetSummary {
+    /// What is wrong with it, and a failover that has just ended. The most urgent problems come first.
+    #[must_use]
+    pub fn problems(&self, now: Timestamp) -> Vec<Problem> {
+        let mut all = self.problems_of_data();
+        all.extend(self.unattended_reserve().map(|text| Problem::new(Kind::ReserveUnattended, text)));
+        all.extend(self.shortages());
+        all.extend(self.causes_of_crashes(now).chain(self.killed_processes(now)));
+        all.extend(self.problem_of_failover(now));
+        all.extend(self.damaged_repository().map(|text| Problem::new(Kind::RepositoryDamaged, text)));
+        all.extend(self.advice_to_restore(now).map(|text| Problem::new(Kind::NoServerStarts, text)));
+        all.extend(self.holds().iter().filter_map(of_hold));
+        all.extend(self.findings().chain(self.failing_checks()));
+        all.extend(self.first_restart().map(|text| Problem::new(Kind::FirstRestart, text)));
+        all.extend(self.unfinished_restore().or_else(|| self.not_created()).map(|text| Problem::quoting(Kind::PodMissing, text)));
+        all.extend(self.vacant_role().map(|text| Problem::new(Kind::RoleVacant, text)));
+        all.extend(self.failed_hooks().into_iter().chain(self.interrupted_tasks()));
+        all.extend(self.failed_backups());
+        all.extend(self.pods.iter().filter_map(|pod| self.stuck(pod)).chain(self.out_of_services()));
+        all.extend(self.forgotten_allowance().map(|text| Problem::new(Kind::DataChecksOff, text)));
+        all.extend(self.outdated_cron_jobs().map(|text| Problem::new(Kind::CronJobsOutdated, text)));
+        all.extend(self.overdue_backups(now));
+        all.extend(self.ledger_error().map(|error| Problem::quoting(Kind::LedgerUnreadable, error)));
+        all.extend(self.missing_guard());
+        for problem in all.iter_mut().filter(|problem| problem.done.is_none()) {
+            problem.done = self.last_repair(&problem.subject.pods, now);
+        }
+        all.sort_by_key(|problem| std::cmp::Reverse(problem.severity));
+        problem::link(&mut all);
+        all
+    }
+
+    /// Whether it has a problem or is on hold.
+    #[must_use]
+    pub fn needs_attention(&self, now: Timestamp) -> bool {
+        let has_problem = self.is_watched() && self.problems(now).iter().any(Problem::is_open);
+        has_problem || self.policy().is_some() && self.hold().is_some()
+    }
+
+    /// Whether one of these operations says the same as a problem.
+    #[must_use]
+    pub fn is_told_by(&self, operations: &[Operation], problem: &Problem) -> bool {
+        let is_shown = |scenario: &str| operations.iter().any(|operation| operation.name == scenario);
+        let is_its_hold = |hold: &ledger::Hold| is_shown(&hold.scenario) && hold.describe() == problem.details;
+        problem.kind == Kind::Failover && is_shown(FAILOVER) || self.holds().iter().any(is_its_hold)
+    }
+
+    /// The holds that are no problems, and belong to none of these operations.
+    #[must_use]
+    pub fn harmless_holds(&self, operations: &[Operation]) -> Vec<&ledger::Hold> {
+        self.other_holds(operations).into_iter().filter(|hold| of_hold(hold).is_none()).collect()
+    }
+
+    fn last_repair(&self, pods: &[String], now: Timestamp) -> Option<String> {
+        let recent = self.ledger()?.records.iter().rev().take_while(|record| now.duration_since(record.at) < RECENT);
+        let mut repairs = recent.filter(|record| REPAIRS.contains(&record.hook.as_str()) && pods.contains(&record.pod));
+        let repair = repairs.find(|record| matches!(record.verdict, Verdict::Succeeded | Verdict::Failed))?;
+        let result = if repair.verdict == Verdict::Succeeded { "succeeded" } else { "failed" };
+        Some(format!("The guardian has run `{}` for {} at {}, which has {result}.", repair.hook, repair.pod, time(repair.at)))
+    }
+
+    fn missing_guard(&self) -> Option<Problem> {
+        let facts = match self.guard.state {
+            State::AwaitsApproval => "Its policy is not approved, so it has no effect",
+            State::Unguarded => "Its pods have not restarted with its policy",
+            State::NotApplicable => "Its policy cannot be applied to it",
+            _ => return None,
+        };
+        Some(Problem::quoting(Kind::NotGuarded, self.because()).with_facts(facts))
+    }
+
+    /// The names of the pods that report a finding.
+    pub(super) fn pods_of(&self, reported: &Reported) -> Vec<String> {
+        reported.pods.iter().map(|ordinal| self.pod_name(*ordinal)).collect()
+    }
+
+    /// What the policy's command `inspect` has found.
+    fn findings(&self) -> impl Iterator<Item = Problem> {
+        self.ledger().into_iter().flat_map(|ledger| ledger.state.inspection.problems()).map(|finding| {
+            Problem::quoting(Kind::Finding(finding.rule.clone()), finding.describe(self.name())).in_pods(self.pods_of(finding))
+        })
+    }
+
+    fn failing_checks(&self) -> impl Iterator<Item = Problem> {
+        self.ledger().into_iter().flat_map(|ledger| &ledger.state.inspection.failing).map(|check| {
+            let problem = Problem::quoting(Kind::CheckFails, check.describe(self.name())).in_pods(self.pods_of(check));
+            problem.of_part(&check.rule).with_facts(&format!("The policy's command `{}` keeps failing", check.rule))
+        })
+    }
+
+    /// What `inspect` could not check.
+    pub fn unchecked(&self) -> Vec<String> {
+        let findings = self.ledger().into_iter().flat_map(|ledger| ledger.state.inspection.unchecked());
+        findings.map(|finding| finding.describe(self.name())).collect()
+    }
+
+    /// The annotation stays if a user gives the restore up, so it counts only while the first pod is missing.
+    fn unfinished_restore(&self) -> Option<String> {
+        let first = crate::names::pod(self.name(), self.object.first_ordinal());
+        let has_first_pod = self.pods.iter().any(|pod| pod.name == first);
+        if has_first_pod { None } else { self.restoring.map(Restoring::explanation) }
+    }
+
+    pub(super) fn first_restart(&self) -> Option<String> {
+        let namespace = &self.namespace.name;
+        let set = &self.object;
+        let command = if self.is_unguarded { "unguard" } else { "guard" };
+        let which = if self.is_unguarded { "restart without the guardian" } else { "first restart" };
+        self.is_in_first_restart.then(|| {
+            let left = match set.replicas().saturating_sub(set.updated_replicas()) {
+                0 => String::new(),
+                count => format!(", with {} left, and updates stop there", crate::quantity::counted(count, "pod")),
+            };
+            format!(
+                "the {which} has not ended{left}. Unless it is running, continue it with `guardian {command} -n {namespace} {}`",
+                set.name()
+            )
+        })
+    }
+
+    /// The annotation that allows a change of the data, once all pods run with the image that it names.
+    fn forgotten_allowance(&self) -> Option<String> {
+        let set = &self.object;
+        let key = crate::names::ALLOW_DATA_CHANGE;
+        let is_done =
+            set.is_observed() && set.replicas() > 0 && set.updated_replicas().min(set.ready_replicas()) >= set.replicas();
+        if !is_done || self.in_force().is_none() {
+            return None;
+        }
+        let remedy = match self.allowance? {
+            Allowance::OfSet if self.gitops.is_some() => "remove it from the StatefulSet in Git".to_owned(),
+            Allowance::OfSet => format!("run `kubectl -n {} annotate statefulset {} {key}-`", self.namespace.name, set.name()),
+            Allowance::OfTemplate => "remove it from the pod template".to_owned(),
+        };
+        Some(format!(
+            "the annotation {key} switches off the checks of the data for the running image. If the change is done, {remedy}"
+        ))
+    }
+
+    /// Why a pod does not start.
+    fn stuck(&self, pod: &PodSummary) -> Option<Problem> {
+        let what = pod.stuck.as_ref()?;
+        let has_other_copy = self.pods.iter().any(|other| other.ready);
+        let advice = is_stranded(what)
+            .then(|| format!("; {}", stranded_advice(&self.namespace.name, self.name(), &pod.name, has_other_copy)));
+        let quotation = || self.last_message(pod).map(|line| format!(". Its log says: {line}"));
+        let details = format!("{}: {what}{}", pod.name, advice.or_else(quotation).unwrap_or_default());
+        let problem = Problem::quoting(Kind::PodStuck, details).in_pods([&pod.name]);
+        if has_other_copy {
+            return Some(problem);
+        }
+        Some(Problem {
+            severity: Severity::Critical,
+            impact: Some("No pod is ready, so the application cannot connect."),
+            ..problem
+        })
+    }
+
+    /// Why it has fewer pods than it should.
+    fn not_created(&self) -> Option<String> {
+        let exchange = self.ledger().and_then(|ledger| ledger.state.open_exchange());
+        if !self.lacks_pods() || exchange.is_some_and(|exchange| exchange.stage != ExchangeStage::Opening) {
+            return None;
+        }
+        let waits_for = self.pods.iter().find(|pod| self.object.is_ordered() && !pod.ready && !pod.stopping);
+        let waits_for = waits_for.map(|pod| format!("{} is not ready, so no further pod is created (OrderedReady)", pod.name));
+        let refused = self.refused.as_ref().filter(|refused| self.pods.iter().all(|pod| !is_about(refused, pod)));
+        // Before that, the StatefulSet and the pod are named, which the rest does too.
+        let refused =
+            refused.map(|refused| refused.split_once(" failed error: ").map_or(refused.as_str(), |(_, why)| why).to_owned());
+        refused.or(waits_for)
+    }
+
+    /// The pods that are taken out of their Services.
+    fn out_of_services(&self) -> impl Iterator<Item = Problem> {
+        self.pods.iter().filter_map(|pod| {
+            let details = format!("{} is {}", pod.name, self.shed(pod)?);
+            Some(Problem::quoting(Kind::PodShed, details).in_pods([&pod.name]))
+        })
+    }
+
+    /// Pods are ready, but none has the role that the policy moves, such as that of the primary.
+    fn vacant_role(&self) -> Option<String> {
+        let role = self.role.as_ref().filter(|role| !self.pods.iter().any(|pod| pod.role.as_ref() == Some(role)))?;
+        self.pods.iter().any(|pod| pod.ready).then(|| format!("no pod has the role {role}"))
+    }
+
+    /// The scheduled tasks whose last run has failed in a pod that is gone since.
+    fn interrupted_tasks(&self) -> Vec<Problem> {
+        let Some(ledger) = self.ledger() else { return Vec::new() };
+        let failed = ledger.state.ticks.iter().filter(|(_, tick)| tick.failed).filter_map(|(task, _)| {
+            let hook = format!("tasks.{task}");
+            ledger.records.iter().rfind(|record| record.hook == hook && record.verdict == Verdict::Failed)
+        });
+        let is_gone = |record: &&Record| self.pods.iter().all(|pod| pod.uid != record.pod_uid);
+        let problem = |record: &Record| {
+            let details = format!("{} failed in {}", record.hook, record.pod);
+            let facts = format!("`{}` has failed in {}, which has been replaced since", record.hook, record.pod);
+            Problem::quoting(Kind::TaskInterrupted, details).of_part(&record.hook).with_facts(&facts)
+        };
+        failed.filter(is_gone).map(problem).collect()
+    }
+
+    /// The hooks and tasks whose last run in a pod has failed for good.
+    fn failed_hooks(&self) -> Vec<Problem> {
+        let records = self.ledger().map(|ledger| ledger.records.as_slice()).unwrap_or_default();
+        let mut last: BTreeMap<(&str, &str), &Record> = BTreeMap::new();
+        for record in records.iter().filter(|record| matches!(record.verdict, Verdict::Succeeded | Verdict::Failed)) {
+            last.insert((&record.pod_uid, &record.hook), record);
+        }
+        // A `preStop` is over: the pod has started again, or is gone.
+        // A refused `load` is no problem, and one that has changed the database is reported with its remedy.
+        let is_over = |record: &Record| ["preStop", "tasks.load"].contains(&record.hook.as_str());
+        let is_there = |record: &&Record| !is_over(record) && self.pods.iter().any(|pod| pod.uid == record.pod_uid);
+        let is_made_good = |record: &Record| self.ledger().is_some_and(|ledger| ledger.is_made_good(record));
+        let failed =
+            last.into_values().filter(|record| record.verdict == Verdict::Failed && !is_made_good(record)).filter(is_there);
+        // A pod that does not start is reported with the words of its `init`.
+        let is_stuck = |record: &Record| self.pods.iter().any(|pod| pod.uid == record.pod_uid && pod.stuck.is_some());
+        let told = |record: &Record| match record.message.as_str() {
+            message if message.is_empty() || record.hook == "init" && is_stuck(record) => {
+                format!("{} failed in {}", record.hook, record.pod)
+            }
+            message => format!("{} failed in {}: {message}", record.hook, record.pod),
+        };
+        let problem = |record: &Record| {
+            let problem = Problem::quoting(Kind::HookFailed, told(record)).in_pods([&record.pod]).of_part(&record.hook);
+            problem.with_facts(&format!("`{}` has failed, and the guardian has stopped trying", record.hook))
+        };
+        failed.map(problem).collect()
+    }
+}
+
+fn of_hold(hold: &ledger::Hold) -> Option<Problem> {
+    let kind = Kind::Hold(hold.reason.parse().ok()?);
+    kind.patience().map(|_| Problem::quoting(kind, hold.describe()))
+}
+
+impl ledger::Hold {
+    /// Its reason, its time and its explanation.
+    #[must_use]
+    pub fn describe(&self) -> String {
+        format!("{} since {}: {}", self.reason, time(self.since), self.why)
+    }
+}
+
+/// Whether a refusal to create a pod is about this one. If it exists, that is over.
+fn is_about(refused: &str, pod: &PodSummary) -> bool {
+    refused.split(|c: char| !(c.is_ascii_alphanumeric() || matches!(c, '-' | '.'))).any(|word| word == pod.name)
+}

@@ -1,0 +1,107 @@
+//! Decides which problem explains which other one, so that one incident makes one entry.
+
+use super::{Kind, Problem};
+use crate::capacity::Shortage;
+use crate::reason::Hold;
+
+const FULL: &str = Shortage::VolumeFull.rule();
+const FILLING: &str = Shortage::VolumeFilling.rule();
+const CONNECTIONS: &str = "connections-running-out";
+const PASSWORD: &str = crate::finding::PASSWORD_REJECTED;
+
+/// The findings that only say more about a volume with little room.
+const ABOUT_DISK_SPACE: [&str; 8] = [
+    "volume-contents",
+    "slot-holds-wal",
+    "binary-logs-fill-volume",
+    "orphaned-file",
+    "subscription-writes",
+    "wal-not-kept",
+    "no-room-for-snapshot",
+    "save-fails",
+];
+
+/// The kinds that can explain this one, the most likely first. No kind explains itself, also not through others.
+fn possible_causes(effect: &Kind) -> Vec<Kind> {
+    let named = |names: &[&str]| Vec::from_iter(names.iter().map(|name| Kind::named(name)));
+    let crashes = || vec![Kind::CrashedOnFullVolume, Kind::KilledForMemory, Kind::NoServerStarts];
+    match effect {
+        Kind::Finding(rule) if ABOUT_DISK_SPACE.contains(&rule.as_str()) => named(&[FULL, FILLING]),
+        Kind::Hold(Hold::VolumeCannotGrow | Hold::VolumeGrowing) => named(&[FULL, FILLING]),
+        Kind::CrashedOnFullVolume | Kind::ReserveUnattended => named(&[FULL]),
+        Kind::Shortage(Shortage::Memory) => vec![Kind::KilledForMemory],
+        Kind::PodStuck => crashes(),
+        Kind::PodMissing | Kind::HookFailed | Kind::Hold(Hold::PodPending) => vec![Kind::PodStuck],
+        Kind::Hold(Hold::HookFailed) => vec![Kind::HookFailed],
+        Kind::Hold(Hold::NoWrites) => {
+            let outages = vec![Kind::Failover, Kind::Hold(Hold::NoFailover), Kind::PodStuck, Kind::RoleVacant];
+            [named(&[FULL, "save-fails"]), outages].concat()
+        }
+        Kind::RoleVacant | Kind::Hold(Hold::RoleMissing) => vec![Kind::Failover, Kind::Hold(Hold::NoFailover)],
+        Kind::Hold(Hold::NotFenced | Hold::VolumeAttached | Hold::PodTerminating) => vec![Kind::Failover],
+        Kind::Hold(Hold::LoginFailed) | Kind::CheckFails => named(&[CONNECTIONS, PASSWORD]),
+        Kind::PodShed => named(&["replica-disconnected", "replica-behind"]),
+        Kind::BackupFailed => vec![Kind::RepositoryDamaged],
+        Kind::BackupOverdue => vec![Kind::BackupFailed],
+        _ => Vec::new(),
+    }
+}
+
+/// Gives each problem the kind of its first cause.
+pub(crate) fn link(problems: &mut [Problem]) {
+    let first_cause = |problem: &Problem| {
+        let causes = std::iter::successors(direct_cause(problem, problems), |cause| direct_cause(cause, problems));
+        causes.last().map(|cause| cause.kind.clone())
+    };
+    let causes: Vec<Option<Kind>> = problems.iter().map(first_cause).collect();
+    problems.iter_mut().zip(causes).for_each(|(problem, cause)| problem.cause = cause);
+}
+
+fn direct_cause<'p>(effect: &Problem, all: &'p [Problem]) -> Option<&'p Problem> {
+    let of_kind = |kind: Kind| all.iter().find(|cause| cause.kind == kind && cause.is_open() && can_affect(cause, effect));
+    possible_causes(&effect.kind).into_iter().find_map(of_kind)
+}
+
+/// A problem in one pod explains nothing in another pod, and a failed proof does not explain an overdue backup.
+fn can_affect(cause: &Problem, effect: &Problem) -> bool {
+    let of_cause = &cause.subject.pods;
+    let of_effect = &effect.subject.pods;
+    let covers_pods = of_cause.is_empty() || of_effect.iter().all(|pod| of_cause.contains(pod));
+    covers_pods && (effect.kind != Kind::BackupOverdue || cause.subject.part == effect.subject.part)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn causes(problems: &[(&str, &[&str])]) -> Vec<Option<String>> {
+        let problem = |(kind, pods): &(&str, &[&str])| Problem::new(Kind::named(kind), "").in_pods(pods.iter().copied());
+        let mut problems: Vec<Problem> = problems.iter().map(problem).collect();
+        link(&mut problems);
+        problems.into_iter().map(|problem| problem.cause.map(|cause| cause.name().to_owned())).collect()
+    }
+
+    #[test]
+    fn a_chain_leads_to_its_first_cause_and_stays_within_its_pod() {
+        let full = || Some(FULL.to_owned());
+        let in_first: &[&str] = &["db-0"];
+        let problems = [
+            (FULL, in_first),
+            ("crashed-on-full-volume", in_first),
+            ("pod-stuck", in_first),
+            ("pod-stuck", &["db-1"]),
+            ("NoWrites", &[]),
+        ];
+        assert_eq!(causes(&problems), [None, full(), full(), None, full()]);
+    }
+
+    #[test]
+    fn no_kind_explains_itself() {
+        fn depth(kind: &Kind, so_far: usize) {
+            assert!(so_far < 8, "{kind:?} is in a circle");
+            possible_causes(kind).iter().for_each(|cause| depth(cause, so_far + 1));
+        }
+        let others = [Kind::PodMissing, Kind::PodShed, Kind::BackupOverdue, Kind::CheckFails, Kind::Shortage(Shortage::Memory)];
+        Hold::ALL.iter().map(|hold| Kind::Hold(*hold)).chain(others).for_each(|kind| depth(&kind, 0));
+    }
+}

@@ -1,0 +1,224 @@
+//! The kinds of problems.
+
+use jiff::SignedDuration;
+use serde::{Serialize, Serializer};
+
+use super::{Severity, holds, rules};
+use crate::capacity::Shortage;
+use crate::reason::Hold;
+
+/// How long a problem has to last before it is posted, if a restart can cause it.
+pub const AFTER_RESTART: SignedDuration = SignedDuration::from_mins(1);
+/// The same if the guardian often mends it.
+pub const AFTER_REPAIR: SignedDuration = SignedDuration::from_mins(5);
+/// The same if it usually ends by itself.
+pub const AFTER_WAIT: SignedDuration = SignedDuration::from_mins(30);
+
+macro_rules! kinds {
+    ($($(#[$comment:meta])* $variant:ident = $name:literal,)*) => {
+        /// What is wrong. The name of a kind is a part of IDs, so it never changes.
+        #[derive(Clone, Debug, PartialEq, Eq)]
+        pub enum Kind {
+            $($(#[$comment])* $variant,)*
+            /// A volume or the memory runs out.
+            Shortage(Shortage),
+            /// The guardian cannot do something that is due.
+            Hold(Hold),
+            /// The policy's command `inspect` reports this rule.
+            Finding(String),
+        }
+
+        impl Kind {
+            /// Its name.
+            #[must_use]
+            pub fn name(&self) -> &str {
+                match self {
+                    $(Self::$variant => $name,)*
+                    Self::Shortage(shortage) => shortage.rule(),
+                    Self::Hold(hold) => hold.as_str(),
+                    Self::Finding(rule) => rule,
+                }
+            }
+
+            /// The kind with this name.
+            #[must_use]
+            pub fn named(name: &str) -> Self {
+                let shortage = Shortage::ALL.into_iter().find(|shortage| shortage.rule() == name);
+                match (name, shortage, name.parse()) {
+                    $(($name, ..) => Self::$variant,)*
+                    (_, Some(shortage), _) => Self::Shortage(shortage),
+                    (_, _, Ok(hold)) => Self::Hold(hold),
+                    _ => Self::Finding(name.to_owned()),
+                }
+            }
+        }
+    };
+}
+
+kinds! {
+    /// The data may be lost or incomplete.
+    DataInDoubt = "data-in-doubt",
+    /// A volume was full, and nothing measures it now.
+    ReserveUnattended = "reserve-unattended",
+    /// The kernel has killed the container or one of its processes.
+    KilledForMemory = "killed-for-memory",
+    /// The server has crashed on a full disk.
+    CrashedOnFullVolume = "crashed-on-full-volume",
+    /// The primary is lost, and a replica takes its place.
+    Failover = "failover",
+    /// The repository of the backups is damaged.
+    RepositoryDamaged = "repository-damaged",
+    /// No server of a database with an archive starts.
+    NoServerStarts = "no-server-starts",
+    /// A check of the policy keeps failing.
+    CheckFails = "check-fails",
+    /// `guard` or `unguard` has not restarted all pods.
+    FirstRestart = "first-restart",
+    /// Kubernetes does not create a pod.
+    PodMissing = "pod-missing",
+    /// No pod is the primary.
+    RoleVacant = "role-vacant",
+    /// A hook or a task has failed for good.
+    HookFailed = "hook-failed",
+    /// A task has failed in a pod that is gone.
+    TaskInterrupted = "task-interrupted",
+    /// The last run of a step of the backups has failed.
+    BackupFailed = "backup-failed",
+    /// The last success of a step of the backups is too old.
+    BackupOverdue = "backup-overdue",
+    /// A pod does not start.
+    PodStuck = "pod-stuck",
+    /// A pod is taken out of its Services.
+    PodShed = "pod-shed",
+    /// An annotation still turns the checks of the data off.
+    DataChecksOff = "data-checks-off",
+    /// An older guardian has written the CronJobs of the backups.
+    CronJobsOutdated = "cron-jobs-outdated",
+    /// The ledger cannot be read.
+    LedgerUnreadable = "ledger-unreadable",
+    /// A policy selects the StatefulSet, and does not guard it.
+    NotGuarded = "not-guarded",
+    /// The API server does not reach the webhook.
+    WebhookUnreachable = "webhook-unreachable",
+}
+
+const NO_WRITES: &str = "Writes of the application fail or wait.";
+const FEWER_MEMBERS: &str = "The database runs with fewer members than it should.";
+const OLD_BACKUP: &str = "The application is not affected, but a restore could lose more data than planned, or fail.";
+
+impl Kind {
+    /// How long a problem has to last before it needs a person. It is `None` for a hold that is no problem.
+    #[must_use]
+    pub fn patience(&self) -> Option<SignedDuration> {
+        Some(match self {
+            Self::Hold(hold) => return holds::patience(*hold),
+            Self::Finding(_) | Self::WebhookUnreachable => AFTER_RESTART,
+            Self::NoServerStarts | Self::CheckFails | Self::PodMissing | Self::RoleVacant | Self::HookFailed | Self::PodStuck => {
+                AFTER_REPAIR
+            }
+            Self::FirstRestart | Self::PodShed | Self::DataChecksOff | Self::CronJobsOutdated | Self::NotGuarded => AFTER_WAIT,
+            _ => SignedDuration::ZERO,
+        })
+    }
+
+    /// Whether the JSON of `guardian status` has it under another key than `problems`, such as `holds`.
+    #[must_use]
+    pub const fn has_own_key(&self) -> bool {
+        match self {
+            Self::Hold(hold) => !matches!(hold, Hold::NoWrites | Hold::LoginFailed),
+            Self::Failover | Self::LedgerUnreadable | Self::NotGuarded => true,
+            _ => false,
+        }
+    }
+
+    pub(super) fn severity(&self) -> Severity {
+        match self {
+            Self::DataInDoubt
+            | Self::ReserveUnattended
+            | Self::KilledForMemory
+            | Self::CrashedOnFullVolume
+            | Self::Failover
+            | Self::RepositoryDamaged
+            | Self::NoServerStarts
+            | Self::RoleVacant
+            | Self::WebhookUnreachable
+            | Self::Shortage(Shortage::VolumeFull)
+            | Self::Hold(Hold::NoWrites | Hold::NoFailover | Hold::NotFenced | Hold::RoleContested | Hold::RoleMissing) => {
+                Severity::Critical
+            }
+            Self::Finding(rule) => rules::find(rule).map_or(Severity::Warning, |rule| rule.severity),
+            _ => Severity::Warning,
+        }
+    }
+
+    /// What is wrong, as far as the kind tells it.
+    pub(super) fn facts(&self) -> String {
+        let facts = match self {
+            Self::Hold(hold) => holds::facts(*hold),
+            Self::Finding(rule) => match rules::find(rule) {
+                Some(rule) => rule.facts,
+                None => return format!("The policy's command `inspect` reports `{rule}`."),
+            },
+            Self::DataInDoubt => "The data may be lost or incomplete.",
+            Self::PodMissing => "Kubernetes does not create a pod.",
+            Self::PodStuck => "The pod does not start.",
+            Self::PodShed => "The pod is taken out of its Services.",
+            Self::LedgerUnreadable => "The guardian cannot read its ledger, which has its record of this StatefulSet.",
+            other => return format!("It has the problem `{}`.", other.name()),
+        };
+        facts.to_owned()
+    }
+
+    pub(super) fn impact(&self) -> Option<&'static str> {
+        Some(match self {
+            Self::Finding(rule) => rules::find(rule)?.impact,
+            Self::Hold(Hold::NoWrites | Hold::NoFailover | Hold::RoleMissing)
+            | Self::Shortage(Shortage::VolumeFull)
+            | Self::RoleVacant => NO_WRITES,
+            Self::Hold(Hold::RoleContested) => "Clients may write to two different servers.",
+            Self::Hold(Hold::FailoverUnready) => "The application is not affected while the primary works.",
+            Self::Hold(Hold::LoginFailed) | Self::CheckFails => "The application may work, but the guardian cannot tell.",
+            Self::Hold(Hold::NotFenced | Hold::VolumeAttached | Hold::PodPending | Hold::PodTerminating)
+            | Self::PodMissing
+            | Self::PodStuck
+            | Self::PodShed => FEWER_MEMBERS,
+            Self::Shortage(Shortage::VolumeFilling | Shortage::Inodes) => "Writes work now, and fail when the volume is full.",
+            Self::Shortage(Shortage::Memory) => "A kill would end all connections to this pod.",
+            Self::KilledForMemory => "The clients of this pod have lost their connections, and it can happen again.",
+            Self::DataInDoubt => "The application may miss data, and a restore replaces what it writes from now on.",
+            Self::ReserveUnattended => "The database may stay read-only although there is room.",
+            Self::CrashedOnFullVolume => "This pod serves no client.",
+            Self::NoServerStarts => "The application cannot connect.",
+            Self::Failover => "Writes fail until a replica has been promoted.",
+            Self::BackupFailed | Self::BackupOverdue | Self::RepositoryDamaged | Self::CronJobsOutdated => OLD_BACKUP,
+            Self::DataChecksOff => "A change that destroys data would not be refused.",
+            Self::NotGuarded | Self::LedgerUnreadable => "The database runs, but the guardian may not act on a failure.",
+            Self::WebhookUnreachable => {
+                "The databases run, but no harmful change or eviction is refused, and policies cannot be applied."
+            }
+            Self::Hold(_) | Self::FirstRestart | Self::HookFailed | Self::TaskInterrupted => return None,
+        })
+    }
+
+    /// What the guardian has seen when a problem ends.
+    pub(crate) const fn end(&self) -> &'static str {
+        match self {
+            Self::Shortage(Shortage::Memory) => "The container has stayed below the threshold for 15 minutes.",
+            Self::Shortage(_) => "The volume has room again.",
+            Self::KilledForMemory => "The pod is ready, and no further kill has been seen.",
+            Self::Hold(Hold::NoWrites) => "The write check reports no failure any more.",
+            Self::PodStuck | Self::CrashedOnFullVolume | Self::NoServerStarts => "The server runs, and is ready.",
+            Self::DataInDoubt => "The data has been restored, or a person has accepted it.",
+            Self::BackupFailed | Self::BackupOverdue => "It has succeeded, or its schedule has been changed or removed.",
+            Self::Finding(_) => "The database has been checked again, and no longer reports it.",
+            Self::WebhookUnreachable => "The webhook answers again.",
+            _ => "It has ended.",
+        }
+    }
+}
+
+impl Serialize for Kind {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(self.name())
+    }
+}

@@ -1,0 +1,292 @@
+//! Follows the leadership, and runs the rounds, the tests and the heartbeat.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use futures::StreamExt as _;
+use guardian_cluster::clock::Clock;
+use guardian_cluster::mutex::Mutex;
+use guardian_core::known::Observation;
+use guardian_core::names::{LEASE, POLICY_WEBHOOK};
+use guardian_core::notification::{Health, Observed, Outbox, Report, WebhookState};
+use guardian_objects::WebhookRefusal;
+use jiff::SignedDuration;
+use k8s_openapi::api::coordination::v1::Lease;
+use prometheus::{IntGauge, Registry};
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::delivery::Delivery;
+use super::receiver::{HEARTBEAT_URL, Receiver, URL};
+use super::store::Store;
+use crate::plumbing::approve::submit_invalid_policy;
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::now;
+use crate::watched::{Reader, Scope, Summaries, Watched};
+
+/// How often a controller looks whether it leads, and whether a test is requested.
+const LOOK_EVERY: Duration = Duration::from_secs(5);
+/// The pause after a round, in which the changes of one incident come together.
+const SHORTEST_PAUSE: Duration = Duration::from_secs(2);
+/// Without a change, problems still become due with time.
+const LONGEST_PAUSE: Duration = Duration::from_secs(15);
+const RETRY_AFTER: Duration = Duration::from_secs(30);
+/// Slack and Google Chat take one message a second.
+const BETWEEN_MESSAGES: Duration = Duration::from_secs(1);
+const HEARTBEAT_EVERY: Duration = Duration::from_secs(60);
+/// The heartbeat stops if no round has read and delivered everything for this long.
+const HEALTHY_FOR: Duration = Duration::from_mins(2);
+const TEST_WEBHOOK_EVERY: Duration = Duration::from_secs(60);
+/// A controller that has not renewed its Lease for this long has stopped leading.
+const RENEWED_WITHIN: SignedDuration = SignedDuration::from_secs(10);
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Standing {
+    Leads,
+    /// The Lease cannot be read, or was not renewed. Nothing is posted, but the watches go on.
+    Unsure,
+    StandsBy,
+}
+
+struct Notifier {
+    cluster: Cluster,
+    /// The name of this process in the Lease.
+    identity: String,
+    receiver: Receiver,
+    standing: watch::Sender<Standing>,
+    /// When a round has last read all problems, and delivered what was due.
+    last_good_round: Mutex<Option<Instant>>,
+    /// The result of the last test of the webhook, if that has shown anything.
+    reaches_webhook: Mutex<Option<bool>>,
+    failing: IntGauge,
+}
+
+/// What a leader remembers between its rounds.
+struct Term {
+    summaries: Summaries,
+    outbox: Outbox,
+    health: Health,
+    stored_outbox: Outbox,
+    stored_health: Health,
+    retry_at: Instant,
+}
+
+/// Registers the metric that says whether the delivery keeps failing.
+pub(crate) fn failing_metric(registry: &Registry) -> prometheus::Result<IntGauge> {
+    let gauge =
+        IntGauge::new("guardian_notifications_failing", "Whether notifications have not been delivered for two minutes.")?;
+    registry.register(Box::new(gauge.clone()))?;
+    Ok(gauge)
+}
+
+/// Runs for ever. `secret` is the folder in which the Secret is mounted.
+pub(crate) async fn run(cluster: Cluster, identity: String, secret: PathBuf, failing: IntGauge) {
+    let notifier = Notifier {
+        cluster,
+        identity,
+        receiver: Receiver { secret },
+        standing: watch::Sender::new(Standing::StandsBy),
+        last_good_round: Mutex::default(),
+        reaches_webhook: Mutex::default(),
+        failing,
+    };
+    tokio::join!(notifier.follow_lease(), notifier.take_turns(), notifier.answer_tests(), notifier.beat());
+}
+
+impl Notifier {
+    async fn follow_lease(&self) {
+        loop {
+            let lease = self.cluster.find::<Lease>(&self.cluster.installation, LEASE).await;
+            let standing = lease.map_or(Standing::Unsure, |lease| self.standing_in(lease.unwrap_or_default()));
+            self.standing.send_replace(standing);
+            sleep(LOOK_EVERY).await;
+        }
+    }
+
+    fn standing_in(&self, lease: Lease) -> Standing {
+        let spec = lease.spec.unwrap_or_default();
+        let is_renewed = spec.renew_time.is_some_and(|time| now().duration_since(time.0) < RENEWED_WITHIN);
+        match (spec.holder_identity.as_ref() == Some(&self.identity), is_renewed) {
+            (true, true) => Standing::Leads,
+            (true, false) => Standing::Unsure,
+            (false, _) => Standing::StandsBy,
+        }
+    }
+
+    async fn until(&self, wanted: Standing) {
+        // `self` owns the sender, so this cannot fail.
+        let _ = self.standing.subscribe().wait_for(|standing| *standing == wanted).await;
+    }
+
+    async fn beat(&self) {
+        loop {
+            self.until(Standing::Leads).await;
+            let is_healthy =
+                self.has_only_heartbeat() || self.last_good_round.lock().is_some_and(|at| at.elapsed() < HEALTHY_FOR);
+            if !is_healthy || !self.receiver.has(HEARTBEAT_URL) {
+                sleep(LOOK_EVERY).await;
+                continue;
+            }
+            if let Err(refusal) = self.receiver.beat().await {
+                tracing::warn!(why = refusal.why, "the heartbeat was not delivered");
+            }
+            sleep(HEARTBEAT_EVERY).await;
+        }
+    }
+
+    async fn answer_tests(&self) {
+        loop {
+            self.until(Standing::Leads).await;
+            if let Err(error) = self.answer_test().await {
+                tracing::warn!(why = error.to_string(), "it is unknown whether a test message is requested");
+            }
+            sleep(LOOK_EVERY).await;
+        }
+    }
+
+    async fn answer_test(&self) -> Result<(), Failure> {
+        let store = Store::open(&self.cluster).await?;
+        let Some(request) = store.test_request() else { return Ok(()) };
+        store.answer_test(request, self.test().await).await
+    }
+
+    async fn test(&self) -> Result<(), String> {
+        if !self.has_only_heartbeat() {
+            let style = self.receiver.style()?;
+            self.receiver.post(style.format, &style.test()).await.map_err(|refusal| refusal.why)?;
+        }
+        if self.receiver.has(HEARTBEAT_URL) { self.receiver.beat().await.map_err(|refusal| refusal.why) } else { Ok(()) }
+    }
+
+    fn has_only_heartbeat(&self) -> bool {
+        self.receiver.has(HEARTBEAT_URL) && !self.receiver.has(URL)
+    }
+
+    async fn take_turns(&self) {
+        loop {
+            self.until(Standing::Leads).await;
+            tokio::select! {
+                Err(error) = self.lead() => tracing::warn!(why = error.to_string(), "notifications are delayed"),
+                () = self.until(Standing::StandsBy) => {}
+            }
+            *self.last_good_round.lock() = None;
+            self.failing.set(0);
+            sleep(LOOK_EVERY).await;
+        }
+    }
+
+    /// Watches the cluster and posts its problems. It returns only if the outbox cannot be read.
+    async fn lead(&self) -> Result<(), Failure> {
+        while self.has_only_heartbeat() {
+            sleep(LOOK_EVERY).await;
+        }
+        let store = Store::open(&self.cluster).await?;
+        let health = store.health().filter(|health| health.is_current(now())).unwrap_or_default();
+        let mut term = Term {
+            summaries: Summaries::default(),
+            outbox: store.outbox(),
+            health,
+            stored_outbox: store.outbox(),
+            stored_health: store.health().unwrap_or_default(),
+            retry_at: Instant::now(),
+        };
+        let (watched, changes) = Watched::start(
+            &self.cluster.client,
+            &Scope::Enabled,
+            &self.cluster.installation,
+            Reader::Controller,
+            Clock::system(),
+        );
+        let rounds = async {
+            loop {
+                let changed = watched.changed.notified();
+                self.until(Standing::Leads).await;
+                self.round(&mut term, &watched).await;
+                let _ = tokio::join!(timeout(LONGEST_PAUSE, changed), sleep(SHORTEST_PAUSE));
+            }
+        };
+        tokio::join!(changes.for_each(async |()| watched.changed.notify_one()), rounds, self.test_webhook(&watched));
+        Ok(())
+    }
+
+    async fn round(&self, term: &mut Term, watched: &Watched) {
+        if !watched.is_settled() {
+            return;
+        }
+        let result = match watched.failures(now()).into_iter().next() {
+            Some(failure) => Some(Err(failure)),
+            None => self.post_what_is_due(term, watched).await,
+        };
+        match &result {
+            Some(Ok(())) => *self.last_good_round.lock() = Some(Instant::now()),
+            Some(Err(why)) => tracing::warn!(why, "notifications are delayed"),
+            None => {}
+        }
+        result.into_iter().for_each(|result| term.health.note_round(result, now()));
+        self.failing.set(term.health.keeps_failing(now()).into());
+        if let Err(error) = self.save(term).await {
+            tracing::warn!(why = error.to_string(), "the outbox was not stored, so a new leader would repeat messages");
+        }
+    }
+
+    /// The result is `None` during the pause after a failed delivery.
+    async fn post_what_is_due(&self, term: &mut Term, watched: &Watched) -> Option<Result<(), String>> {
+        let reports = self.due_reports(term, watched);
+        if reports.is_empty() || self.has_only_heartbeat() {
+            return Some(Ok(()));
+        }
+        if Instant::now() < term.retry_at {
+            return None;
+        }
+        let delivery =
+            Delivery { receiver: &self.receiver, pause: BETWEEN_MESSAGES, keeps_failing: term.health.keeps_failing(now()) };
+        let result = delivery.post(&reports, |report| term.outbox.posted(report, now())).await;
+        if result.is_err() {
+            term.retry_at = Instant::now() + RETRY_AFTER;
+        }
+        Some(result)
+    }
+
+    fn due_reports(&self, term: &mut Term, watched: &Watched) -> Vec<Report> {
+        let now = now();
+        term.summaries.update(&Scope::Enabled, watched, now);
+        let sets: Vec<Observation<'_>> = term.summaries.sets().filter_map(|set| set.observe(now)).collect();
+        let is_reached = *self.reaches_webhook.lock();
+        is_reached.into_iter().for_each(|is_reached| term.health.note_webhook(is_reached, now));
+        let webhook = WebhookState::new(&self.cluster.installation, is_reached);
+        let all: Vec<&dyn Observed> = sets.iter().map(|set| set as &dyn Observed).chain([&webhook as &dyn Observed]).collect();
+        term.outbox.update(&all, now)
+    }
+
+    async fn save(&self, term: &mut Term) -> Result<(), Failure> {
+        if term.outbox != term.stored_outbox || term.health.differs_from(&term.stored_health, now()) {
+            term.health.at = now();
+            Store::save(&self.cluster, &term.outbox, &term.health).await?;
+            term.stored_outbox.clone_from(&term.outbox);
+            term.stored_health.clone_from(&term.health);
+        }
+        Ok(())
+    }
+
+    /// Only the API server can tell whether it reaches the webhook, so it is given an invalid policy as a dry run.
+    async fn test_webhook(&self, watched: &Watched) {
+        let mut failed_attempts = 0;
+        loop {
+            sleep(LOOK_EVERY).await;
+            let namespaces = watched.namespaces_with_ledgers();
+            let Some(namespace) = namespaces.iter().cycle().nth(failed_attempts) else { continue };
+            let is_reached = match submit_invalid_policy(&self.cluster, namespace).await.map_err(|error| error.to_string()) {
+                Ok(()) => Some(false),
+                Err(message) if message.contains(POLICY_WEBHOOK) => {
+                    Some(WebhookRefusal::of(&message, POLICY_WEBHOOK) == Some(WebhookRefusal::Denied))
+                }
+                Err(_) => None,
+            };
+            // The fault may be that of one namespace.
+            failed_attempts += usize::from(is_reached != Some(true));
+            *self.reaches_webhook.lock() = is_reached;
+            sleep(if is_reached == Some(false) { RETRY_AFTER / 2 } else { TEST_WEBHOOK_EVERY - LOOK_EVERY }).await;
+        }
+    }
+}
