@@ -92,7 +92,7 @@ versions:
   corrects: a full disk leaves it readable; it reports what is running out; its pods get a PriorityClass; its checks take little CPU, dumps load into newer versions whatever their names are, and name a table that only an extension would restore
   worksBeside: [1, 2, 3]
   harm: can stay read-only or drop WAL on a tight volume, and its CronJobs of 0.3.0 dump nothing without sed
-- revision: "bb1f3f9b25b72e12"
+- revision: "1a715689d4ae1e20"
   corrects: the read-only mode of a full volume ends with its cause, and gives up no WAL of yours; a missing or failing program is an error, and never gives a wrong answer; it finds the data of hardened images and sclorg's, and the login of Immich's
   worksBeside: [1, 2, 3, 4]
 stages:

@@ -146,6 +146,17 @@ spec:
         command: guardian check
         runbook: docs/runbook.md#guardiancontrollerwithoutleader
         runbook_url: '{{ with "" }}{{ . }}#guardiancontrollerwithoutleader{{ end }}'
+    - alert: GuardianNotificationsFail
+      expr: max(guardian_notifications_failing) > 0
+      for: 5m
+      labels:
+        severity: warning
+      annotations:
+        summary: The guardian's notifications do not arrive.
+        description: Nobody in the chat learns of a problem, and the heartbeat has stopped. The databases are not affected.
+        command: guardian check
+        runbook: docs/runbook.md#guardiannotificationsfail
+        runbook_url: '{{ with "" }}{{ . }}#guardiannotificationsfail{{ end }}'
     - alert: GuardianControllerFails
       expr: sum by (reason) (increase(guardian_reconcile_errors_total{reason=~"denied|unavailable"}[15m])) > 0
       for: 15m

@@ -1,9 +1,7 @@
 //! Combines the caches into a summary of each StatefulSet. Expensive results are kept as long as their input does not change.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
-use guardian_cluster::event::{complaints, refusals};
 use guardian_core::known::{self, Namespace, Policies, SetSummary};
 use guardian_core::policy::Approvals;
 use guardian_core::{ledger, names};
@@ -86,14 +84,13 @@ impl Summaries {
     }
 
     fn add_pods_and_ledgers(&mut self, watched: &Watched) {
-        let complaints = complaints(watched.pod_warnings.values().iter().map(Arc::as_ref));
-        let refusals = refusals(watched.refusals.values().iter().map(Arc::as_ref));
-        let mut pods = known::by_set(watched.pods.values(), &complaints);
-        for ((namespace, name), (_, set)) in &mut self.sets {
+        let mut pods = known::by_set(watched.pods.values(), &watched.explanations.complaints());
+        for (key @ (namespace, name), (_, set)) in &mut self.sets {
             set.pods = pods.remove(set.object.uid()).unwrap_or_default();
             set.stored = watched.ledgers.get(&(namespace.clone(), ledger::name_for(name)));
-            set.refused = refusals.get(&(namespace.clone(), name.clone())).cloned();
+            set.refused = watched.explanations.refusal(key);
         }
+        watched.explanations.ask_about(self.sets());
     }
 }
 

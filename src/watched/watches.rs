@@ -7,14 +7,14 @@ use std::sync::Arc;
 use futures::future;
 use futures::stream::{self, BoxStream, StreamExt as _};
 use guardian_cluster::clock::Clock;
+use guardian_cluster::errors;
 use guardian_cluster::ledger::LEDGER;
 use guardian_cluster::mutex::Mutex;
-use guardian_cluster::{errors, event};
 use guardian_core::known::{PodSummary, StoredLedger};
 use guardian_core::names::{self, REPORTER};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::apps::v1::{Deployment, StatefulSet};
-use k8s_openapi::api::core::v1::{self as core, ConfigMap, Namespace, Pod};
+use k8s_openapi::api::core::v1::{ConfigMap, Namespace, Pod};
 use k8s_openapi::api::events::v1::Event as Message;
 use k8s_openapi::api::scheduling::v1::PriorityClass;
 use kube::api::{ApiResource, DynamicObject, PartialObjectMeta};
@@ -27,6 +27,7 @@ use serde::de::DeserializeOwned;
 use serde_json::json;
 use tokio::sync::Notify;
 
+use super::explanations::Explanations;
 use super::kept::Kept;
 use super::scope::{Key, Reader, Scope};
 
@@ -56,8 +57,7 @@ pub(crate) struct Watched {
     pub(super) pods: Kept<PodSummary>,
     pub(super) policies: Store<ConfigMap>,
     pub(super) ledgers: Kept<Result<StoredLedger, String>>,
-    pub(super) pod_warnings: Kept<event::Digest>,
-    pub(super) refusals: Kept<event::Digest>,
+    pub(super) explanations: Explanations,
     /// The Events of the controller.
     pub(crate) events: Store<Message>,
     pub(super) approvals: Store<ConfigMap>,
@@ -106,8 +106,7 @@ impl Watched {
             pods: Kept::default(),
             policies: to_policies.as_reader(),
             ledgers: Kept::default(),
-            pod_warnings: Kept::default(),
-            refusals: Kept::default(),
+            explanations: Explanations::default(),
             events: to_events.as_reader(),
             approvals: to_approvals.as_reader(),
             classes: to_classes.as_reader(),
@@ -135,12 +134,7 @@ impl Watched {
             watched.keep(LEDGERS, inside::<ConfigMap>(client, own, labelled(LEDGER)), |to, event| {
                 to.ledgers.take(event, |map| Some(StoredLedger::read(&map)));
             }),
-            watched.keep(OPTIONAL, inside::<core::Event>(client, own, select().fields(event::POD_WARNINGS)), |to, event| {
-                to.pod_warnings.take(event, |event| Some(event.into()));
-            }),
-            watched.keep(OPTIONAL, inside::<core::Event>(client, own, select().fields(event::REFUSALS)), |to, event| {
-                to.refusals.take(event, |event| Some(event.into()));
-            }),
+            watched.explain(client),
         ];
         if reader == Reader::Dashboard {
             let ours = select().fields(&format!("reportingController={REPORTER}"));
@@ -151,6 +145,14 @@ impl Watched {
             ]);
         }
         (watched, stream::select_all(streams).boxed())
+    }
+
+    fn explain(self: &Arc<Self>, client: &Client) -> BoxStream<'static, ()> {
+        let read = |(watched, client): (Arc<Self>, Client)| async move {
+            watched.explanations.read_next(&client).await;
+            Some(((), (watched, client)))
+        };
+        stream::unfold((Arc::clone(self), client.clone()), read).boxed()
     }
 
     /// Keeps whole objects.
@@ -188,6 +190,9 @@ impl Watched {
             Ok(Event::Init | Event::InitApply(_)) => return false,
             Ok(Event::InitDone) => *health = Health { listed: true, failed: None },
             Ok(Event::Apply(_) | Event::Delete(_)) => health.failed = None,
+            // The watch is resumed. If that fails, the next error says so.
+            Err(watcher::Error::WatchFailed(cause)) if !matches!(cause, kube::Error::Api(_)) => return false,
+            Err(watcher::Error::WatchError(status)) if status.code == 410 => return false,
             Err(error) => health.failed = Some((self.clock.now(), errors::watch(error))),
         }
         true
@@ -196,6 +201,11 @@ impl Watched {
     /// Whether everything has been listed once, or has failed. Before that, a missing object means nothing.
     pub(crate) fn is_settled(&self) -> bool {
         self.health.lock().values().all(|health| health.listed || health.failed.is_some())
+    }
+
+    /// Whether everything has been listed once.
+    pub(crate) fn has_listed_all(&self) -> bool {
+        self.health.lock().values().all(|health| health.listed)
     }
 
     /// Whether this has been listed once.

@@ -22,6 +22,7 @@ use guardian_cluster::policies::{self, WatchedPolicies};
 use guardian_cluster::set_key::SetKey;
 use guardian_cluster::watch::{all, events, labelled, quiet, touched};
 use guardian_core::backup::announcement::{self, Announcement};
+use guardian_core::capacity::Storage;
 use guardian_core::lifecycle::{self, Departed, Observed};
 use guardian_core::names;
 use jiff::Timestamp;
@@ -263,7 +264,7 @@ impl Cluster {
         })
     }
 
-    fn storage(&self, set: &StatefulSet, key: &SetKey) -> BTreeMap<(u32, String), lifecycle::Storage> {
+    fn storage(&self, set: &StatefulSet, key: &SetKey) -> BTreeMap<(u32, String), Storage> {
         let can_expand = |class: &str| Some(self.classes.get(&ObjectRef::new(class))?.allow_volume_expansion == Some(true));
         let of_claim = |claim: &str| self.claims.get(&key.beside(claim))?.storage(can_expand);
         set.claim_names().into_iter().filter_map(|(volume, claim)| Some((volume, of_claim(&claim)?))).collect()

@@ -16,9 +16,10 @@ mod shortage;
 
 pub use crash::{LastWords, needs_reserve};
 pub use meter::{Meter, Metered};
+pub use place::Storage;
 pub(crate) use place::place_of;
+pub use shortage::Shortage;
 pub(crate) use shortage::{MORE_MEMORY, how_to_make_room};
-pub use shortage::{Shortage, Thresholds};
 
 #[cfg(test)]
 mod tests;

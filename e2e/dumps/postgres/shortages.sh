@@ -60,7 +60,7 @@ warns_of_connections() {
   never_prints warning later inspect crowded
   for _ in $(seq 13); do sql crowded -c 'select pg_sleep(600)' 2> /dev/null & done
   eventually in_pod crowded sh -c '[ "$(grep -l "postgres .* SELEC[T]" /proc/[0-9]*/cmdline | wc -l)" = 13 ]'
-  prints 'even the hooks are refused' later inspect crowded
+  prints 'also for the hooks' later inspect crowded
   stop_pod crowded
 }
 

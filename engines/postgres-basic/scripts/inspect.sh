@@ -17,7 +17,7 @@ set -u
 
 end_without_session() {
   case $about in *'too many clients'* | *'remaining connection slots'*) ;; *) fail "$about";; esac
-  echo "error: All connections are in use, also for the hooks. Shrink the clients' pools, or raise max_connections. [connections-running-out]" | keep_lasting
+  echo "error: All connections are in use, also for the hooks. Shrink a pool, or raise max_connections. [connections-running-out]" | keep_lasting
   echo 'partial: no session'
   exit 0
 }

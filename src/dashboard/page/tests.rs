@@ -243,7 +243,7 @@ fn backups_are_shown_with_their_last_success_and_whether_they_are_overdue() {
     let daily = |at| json!({"schedule": "0 3 * * * UTC", "at": at, "succeeded": at});
     let backups = json!({"backup": daily("2026-11-21T03:00:05Z"), "proof": daily("2026-11-18T03:00:05Z")});
     let state = serde_json::from_value(json!({"format": 1, "setUid": "s", "backups": backups})).expect("a state");
-    let set = set("db", Some(Arc::new(Ok(StoredLedger { notes: Vec::new(), state, records: Vec::new() }))));
+    let set = set("db", Some(Arc::new(Ok(StoredLedger { created: None, notes: Vec::new(), state, records: Vec::new() }))));
     let view = view(vec![set]);
     let html = fragment(&view, &page_of("db"), "head") + &fragment(&view, &page_of("db"), "tasks");
     assert!(

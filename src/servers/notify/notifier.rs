@@ -214,10 +214,9 @@ impl Notifier {
         if !watched.is_settled() {
             return;
         }
-        let result = match watched.failures(now()).into_iter().next() {
-            Some(failure) => Some(Err(failure)),
-            None => self.post_what_is_due(term, watched).await,
-        };
+        // What has been listed once is posted also while a watch fails. Without a list, everything would seem to be deleted.
+        let posted = if watched.has_listed_all() { self.post_what_is_due(term, watched).await } else { None };
+        let result = watched.failures(now()).into_iter().next().map(Err).or(posted);
         match &result {
             Some(Ok(())) => *self.last_good_round.lock() = Some(Instant::now()),
             Some(Err(why)) => tracing::warn!(why, "notifications are delayed"),

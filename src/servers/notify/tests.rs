@@ -42,7 +42,7 @@ impl Observed for Set {
         &self.1
     }
 
-    fn absence(&self, _: &Kind, _: Option<&str>) -> Absence {
+    fn absence(&self, _: &Kind, _: Option<&str>, _: Timestamp) -> Absence {
         Absence::Ended
     }
 }

@@ -92,7 +92,7 @@ fn status_shows_old_and_failed_backups_until_they_are_unscheduled() {
         "an older guardian has written the CronJobs of its backups: repeat `guardian backup schedule`, and apply the output";
     assert_eq!(
         shown(&world).1,
-        json!(["the last proof has failed", outdated, "the backup is overdue since 2020-01-03T03:00:00Z"]).to_string()
+        json!(["the backup is overdue since 2020-01-03T03:00:00Z", "the last proof has failed", outdated]).to_string()
     );
     let text = world.guardian(&["status", "db"]).stdout;
     assert!(text.contains("BACKUPS") && text.contains(long_ago), "{text}");

@@ -1,6 +1,6 @@
 //! PersistentVolumeClaims and their StorageClasses.
 
-use guardian_core::{lifecycle, names, quantity, succession};
+use guardian_core::{capacity, lifecycle, names, quantity, succession};
 use k8s_openapi::api::core::v1::PersistentVolumeClaim as CoreClaim;
 use k8s_openapi::api::storage::v1::StorageClass as CoreClass;
 use kube::api::ObjectMeta;
@@ -105,7 +105,7 @@ impl Claim {
     }
 
     /// Its storage, once it is bound. `can_expand` answers for a StorageClass, if that is known. Kubernetes expands no PVC without a class.
-    pub fn storage(&self, can_expand: impl Fn(&str) -> Option<bool>) -> Option<lifecycle::Storage> {
+    pub fn storage(&self, can_expand: impl Fn(&str) -> Option<bool>) -> Option<capacity::Storage> {
         let capacity = quantity::parse_bytes(&self.status.capacity.storage)?;
         let request = quantity::parse_bytes(&self.spec.resources.requests.storage).unwrap_or_default();
         let is_fixed = match self.spec.storage_class_name.as_deref() {
@@ -113,7 +113,7 @@ impl Claim {
             Some(class) => can_expand(class) == Some(false),
             None => false,
         };
-        Some(lifecycle::Storage { size: capacity.max(request), is_fixed })
+        Some(capacity::Storage { request, capacity, is_fixed })
     }
 
     /// Its size, as the core sees it.

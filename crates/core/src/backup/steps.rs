@@ -87,7 +87,8 @@ impl State {
     pub fn skip_step(&mut self, step: &str, now: Timestamp) {
         let shutdown = self.emptied.unwrap_or_default();
         let Some(run) = self.backups.get_mut(step) else { return };
-        if *run.slept.get_or_insert(shutdown) == shutdown {
+        let was_overdue = run.overdue().is_some_and(|overdue| overdue < shutdown);
+        if !was_overdue && *run.slept.get_or_insert(shutdown) == shutdown {
             run.since = Some(now);
         }
     }
@@ -143,7 +144,11 @@ pub fn check_age<'s>(
     schedules: impl IntoIterator<Item = &'s TaskRun>,
     now: Timestamp,
 ) -> Result<(), String> {
-    let overdue = |run: &TaskRun| TaskRun { schedule: run.schedule.clone(), at: time, ..TaskRun::default() }.overdue();
+    let overdue = |run: &TaskRun| {
+        // The runs that one shutdown has skipped do not count.
+        let at = run.slept.and(run.since).map_or(time, |skipped| skipped.max(time));
+        TaskRun { schedule: run.schedule.clone(), at, ..TaskRun::default() }.overdue()
+    };
     let by_schedule = schedules.into_iter().filter_map(overdue).min().filter(|_| max_age.is_none());
     let limit = by_schedule.or_else(|| time.checked_add(max_age.unwrap_or(USUAL_AGE)).ok());
     match limit.filter(|limit| *limit < now) {
@@ -189,9 +194,20 @@ mod tests {
             }
             let run = &state.backups[BACKUP];
             assert_eq!((run.overdue() < Some(day(10)), run.failed), (is_overdue, false));
+            assert_eq!(check_age("it", day(1), None, [run], day(10)).is_err(), is_overdue);
             state.end_step(BACKUP, day(10), true);
             assert_eq!(state.backups[BACKUP].slept, None);
         }
+    }
+
+    #[test]
+    fn a_shutdown_does_not_excuse_a_backup_that_was_overdue_before() {
+        let mut state = State::new("uid");
+        state.expect_step(BACKUP, "0 3 * * * UTC", generation(), day(1));
+        let before = state.backups[BACKUP].clone();
+        state.emptied = Some(day(8));
+        state.skip_step(BACKUP, day(9));
+        assert_eq!(state.backups[BACKUP], before);
     }
 
     #[test]

@@ -2,6 +2,7 @@
 
 use super::place::EVICTION;
 use crate::ledger::{MemoryUse, Place, PodUse, ReserveState, VolumeUse};
+use crate::policy::Thresholds;
 use crate::quantity::{rounded, size};
 
 /// The percentage from which something is nearly used up.
@@ -21,15 +22,6 @@ const HYSTERESIS: u64 = 3;
 
 /// What helps against a lack of memory.
 pub(crate) const MORE_MEMORY: &str = "Raise `resources.limits.memory`, or configure the server to use less.";
-
-/// The percentages that a policy sets in place of the defaults.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Thresholds {
-    /// For the bytes and the inodes of each volume.
-    pub volume: Option<u64>,
-    /// For the memory limit of the container.
-    pub memory: Option<u64>,
-}
 
 /// A shortage in one pod.
 #[derive(Debug, PartialEq, Eq)]

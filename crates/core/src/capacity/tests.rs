@@ -1,8 +1,9 @@
 use guardian_hook::protocol::{FileSystem, Usage};
 use jiff::{SignedDuration, Timestamp};
 
-use super::{Meter, Shortage, Thresholds};
+use super::{Meter, Shortage};
 use crate::ledger::{MemoryUse, Place, PodUse, Reserve, VolumeUse};
+use crate::policy::Thresholds;
 
 const MIB: u64 = 1 << 20;
 const GIB: u64 = 1 << 30;

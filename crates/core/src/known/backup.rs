@@ -53,34 +53,29 @@ impl SetSummary {
         })
     }
 
-    /// The reason for a doubt can quote a script, so the remedy is composed without it.
+    /// What the controller, backups and restores have found wrong with the data. The reason can quote a script, so the facts leave it out.
     pub(super) fn problems_of_data(&self) -> Vec<Problem> {
         let Some(state) = self.ledger().map(|ledger| &ledger.state) else { return Vec::new() };
-        let (part, facts) = match (&state.data.loss, &state.content.suspicion) {
-            (Some(loss), _) => ("loss", format!("Since {}, the database is empty or runs on other data", time(loss.since))),
-            (None, Some(_)) => ("suspicion", "The newest backup has much less data than earlier ones, or other data".to_owned()),
-            (None, None) => ("restore", "A restore has failed, so the database may be half loaded".to_owned()),
-        };
-        let remedy = match state.backup_before_loss() {
-            Some(backup) => {
-                format!("Stop the application. The newest backup from before is {} of {}", backup.id, time(backup.time))
-            }
-            None => "Stop the application until you know which data it has".to_owned(),
-        };
-        let done = "The guardian restores nothing by itself, and keeps the earlier backups.";
-        let problem =
-            |details| Problem::quoting(Kind::DataInDoubt, details).of_part(part).with_facts(&facts).with_remedy(&remedy);
-        self.doubts_about_data().into_iter().map(|details| Problem { done: Some(done.to_owned()), ..problem(details) }).collect()
-    }
-
-    /// What the controller, backups and restores have found wrong with the data.
-    pub fn doubts_about_data(&self) -> Vec<String> {
-        let Some(state) = self.ledger().map(|ledger| &ledger.state) else { return Vec::new() };
         let namespace = &self.namespace.name;
-        let set = self.name();
-        let loss = state.advice_for_lost_data(namespace, set);
-        let all = loss.into_iter().chain(state.failed_load().map(|load| load.advice(namespace, set)));
-        all.map(|advice| if self.cannot_replace { without_replacing(&advice) } else { advice }).collect()
+        let doubt = |part: &str, facts: &str, advice: String| {
+            let details = if self.cannot_replace { without_replacing(&advice) } else { advice };
+            let done = "The guardian restores nothing by itself, and keeps the earlier backups.".to_owned();
+            Problem { done: Some(done), ..Problem::quoting(Kind::DataInDoubt, details).of_part(part).with_facts(facts) }
+        };
+        let lost = state.advice_for_lost_data(namespace, self.name()).map(|advice| match &state.data.loss {
+            Some(loss) => {
+                let facts = format!("Since {}, the database is empty or runs on other data", time(loss.since));
+                let backup = state
+                    .backup_before_loss()
+                    .map(|backup| format!(". Its last backup is {} of {}", backup.id, time(backup.time)));
+                doubt("loss", &facts, advice).with_remedy(&format!("Stop the application{}", backup.unwrap_or_default()))
+            }
+            None => doubt("suspicion", "The newest backup has much less data than earlier ones, or other data", advice),
+        });
+        let half_loaded = state.failed_load().map(|load| {
+            doubt("restore", "A restore has failed, so the database may be half loaded", load.advice(namespace, self.name()))
+        });
+        lost.into_iter().chain(half_loaded).collect()
     }
 
     pub(super) fn damaged_repository(&self) -> Option<String> {

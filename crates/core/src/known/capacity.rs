@@ -81,9 +81,9 @@ impl SetSummary {
 
     fn shortage(&self, reported: &Reported, capacity: &Capacity) -> Problem {
         let uses: Vec<&PodUse> = reported.pods.iter().filter_map(|ordinal| capacity.pods.get(ordinal)).collect();
-        let reserves =
-            uses.iter().filter_map(|used| used.reserve.as_ref()).filter(|reserve| reserve.state == ReserveState::Released);
-        let own_words = shortage_without_quotation(&reported.text, reserves.clone().map(|reserve| reserve.text.as_str()));
+        let reserves = uses.iter().filter_map(|used| used.reserve.as_ref()).map(|reserve| reserve.text.as_str());
+        let own_words = shortage_without_quotation(&reported.text, reserves);
+        let quotation = reported.text.strip_prefix(own_words).unwrap_or_default();
         let is_on_node =
             |used: &&&PodUse| used.volumes.get(&reported.volume).is_some_and(|volume| volume.place == Place::NodeDisk);
         let unless_empty = |text: &String| Some(text.clone()).filter(|text| !text.is_empty());
@@ -97,20 +97,18 @@ impl SetSummary {
             ..Problem::quoting(Kind::named(&reported.rule), reported.describe(self.name()))
         };
         let is_full = problem.kind == Kind::Shortage(Shortage::VolumeFull);
-        if is_full && reserves.clone().any(|reserve| says_read_only(&reserve.text)) {
+        if is_full && says_read_only(quotation) {
             problem.is_read_only = true;
             problem.done = Some(READ_ONLY.to_owned());
             problem.impact = Some("Writes of the application fail, and reads still work.");
-        } else if is_full && self.has_only_replicas(&problem.subject.pods) {
+        } else if is_full && problem.subject.pods.iter().all(|pod| self.replicas().contains(pod)) {
             problem.impact = Some("This replica falls behind or stops. If commits wait for it, writes stop too.");
         } else if !is_full && problem.subject.node.is_some() {
             problem.impact = Some(EVICTION);
         }
-        problem.with_facts(own_words.strip_suffix(&reported.remedy).unwrap_or(own_words))
-    }
-
-    fn has_only_replicas(&self, names: &[String]) -> bool {
-        self.pods.iter().filter(|pod| names.contains(&pod.name)).all(|pod| pod.role.is_some() && !pod.is_primary())
+        let facts =
+            problem.remedy.as_ref().map_or_else(|| own_words.to_owned(), |remedy| own_words.replace(&format!(" {remedy}"), ""));
+        problem.with_facts(&facts)
     }
 
     /// What gives the fullest volume of a pod more room.

@@ -6,6 +6,7 @@ use crate::ledger::{Episode, Ledger, Record, State, Verdict};
 use crate::lifecycle::command::DUMP;
 use crate::policy::HookKind;
 use crate::reason::{Hold, Start};
+use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 
 use super::namespace::time;
@@ -13,6 +14,8 @@ use super::namespace::time;
 /// The state of a ledger and its records, oldest first.
 #[derive(Clone, Debug)]
 pub struct StoredLedger {
+    /// When its ConfigMap was created.
+    pub created: Option<Timestamp>,
     /// Its state.
     pub state: State,
     /// Its history.
@@ -28,7 +31,7 @@ impl StoredLedger {
             .map_err(|error| format!("{}: {error}", map.metadata.name.clone().unwrap_or_default()))?;
         let (records, mut state) = (ledger.records().collect(), ledger.state);
         let notes = state.holds.extract_if(.., |hold| hold.reason == Hold::OtherBudget.as_str()).map(|hold| hold.why).collect();
-        Ok(Self { state, records, notes })
+        Ok(Self { created: map.metadata.creation_timestamp.as_ref().map(|time| time.0), state, records, notes })
     }
 
     pub(super) fn last_failure(&self) -> Option<&Record> {

@@ -22,7 +22,7 @@ impl SetSummary {
     }
 
     pub(super) fn is_watched(&self) -> bool {
-        !self.is_trial_copy && (self.policy().is_some() || !self.doubts_about_data().is_empty())
+        !self.is_trial_copy && (self.policy().is_some() || !self.problems_of_data().is_empty())
     }
 }
 
@@ -52,7 +52,16 @@ impl Observed for Observation<'_> {
         &self.problems
     }
 
-    fn absence(&self, kind: &Kind, pod: Option<&str>) -> Absence {
+    fn absence(&self, kind: &Kind, pod: Option<&str>, since: Timestamp) -> Absence {
+        if self.set.in_force().is_none() && self.set.guard.awaits.is_none() && *kind != Kind::DataInDoubt {
+            return Absence::Vanished;
+        }
+        if is_only_in_ledger(kind)
+            && self.set.ledger_error().is_none()
+            && self.set.ledger().is_none_or(|ledger| ledger.created > Some(since))
+        {
+            return Absence::Forgotten;
+        }
         if let Some(worse) = replacements(kind).into_iter().find(|worse| self.has(worse)) {
             return Absence::ReplacedBy(worse);
         }
@@ -80,9 +89,15 @@ fn replacements(kind: &Kind) -> Vec<Kind> {
         Kind::Hold(Hold::NoWrites) => vec![Kind::Hold(Hold::LoginFailed), Kind::Failover],
         Kind::Hold(Hold::LoginFailed) => vec![Kind::Hold(Hold::NoWrites)],
         Kind::Failover => vec![Kind::Hold(Hold::NoFailover)],
+        Kind::DataInDoubt => vec![Kind::DataInDoubt],
         Kind::HookFailed => vec![Kind::TaskInterrupted],
         _ => Vec::new(),
     }
+}
+
+/// Whether nothing finds a problem again after its ledger has been deleted.
+const fn is_only_in_ledger(kind: &Kind) -> bool {
+    matches!(kind, Kind::DataInDoubt | Kind::BackupFailed | Kind::BackupOverdue | Kind::RepositoryDamaged | Kind::TaskInterrupted)
 }
 
 /// Whether the evidence of a problem disappears with its pod.

@@ -48,7 +48,7 @@ impl SetSummary {
             problem.done = self.last_repair(&problem.subject.pods, now);
         }
         all.sort_by_key(|problem| std::cmp::Reverse(problem.severity));
-        problem::link(&mut all);
+        problem::link(&mut all, &self.replicas());
         all
     }
 
@@ -71,6 +71,18 @@ impl SetSummary {
     #[must_use]
     pub fn harmless_holds(&self, operations: &[Operation]) -> Vec<&ledger::Hold> {
         self.other_holds(operations).into_iter().filter(|hold| of_hold(hold).is_none()).collect()
+    }
+
+    /// The pods beside the primary, if one is known.
+    pub(super) fn replicas(&self) -> Vec<String> {
+        let has_primary = self.pods.iter().any(|pod| pod.is_primary());
+        self.pods.iter().filter(|pod| has_primary && !pod.is_primary()).map(|pod| pod.name.clone()).collect()
+    }
+
+    /// Whether it lacks pods, and only an Event could say why.
+    #[must_use]
+    pub fn lacks_pods_without_reason(&self) -> bool {
+        self.lacks_pods() && self.not_created().is_none()
     }
 
     fn last_repair(&self, pods: &[String], now: Timestamp) -> Option<String> {

@@ -49,7 +49,7 @@ pub use driver::step::Step;
 pub use driver::view::{Decision, Relabel, Upkeep};
 pub use facts::{Cluster, Data, facts, is_new, question, start_reason};
 pub use observed::around::{Budget, BudgetChange, Limit, Repin, Reselect, Serve, Service, ShedRequest, SwitchChange};
-pub use observed::disk::{Disk, Mount, Mounts, Storage};
+pub use observed::disk::{Disk, Mount, Mounts};
 pub use observed::gauge::{Gauge, Measured, rule_key};
 pub use observed::group::{Grant, GrantChange, Group, GroupMember};
 pub use observed::resources::{Amounts, ContainerSpec, Requirements, Resizing, Resources};

@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::message::{Change, Report};
-use super::outbox::{Effect, Key, Outbox, Stage, Tracked, absent_for};
+use super::format::Change;
+use super::message::Report;
+use super::tracked::{AllTracked, Effect, Key, Stage, Tracked, absent_for};
 use super::{Absence, Observed};
 use crate::problem::{Problem, State};
 
@@ -25,7 +26,7 @@ struct Incident<'a> {
 
 /// `ended` has the problems that have been absent for long enough.
 pub(super) fn due(
-    outbox: &Outbox,
+    outbox: &AllTracked,
     by_name: &BTreeMap<String, &dyn Observed>,
     ended: &BTreeMap<Key, Absence>,
     now: Timestamp,
@@ -33,14 +34,14 @@ pub(super) fn due(
     let mut incidents: BTreeMap<String, Incident<'_>> = BTreeMap::new();
     for (name, observed) in by_name {
         for problem in observed.problems().iter().filter(|problem| problem.state == State::Ended) {
-            let tracked = Key::all(name, problem).filter_map(|key| outbox.0.get_key_value(&key));
+            let tracked = Key::all(name, problem).filter_map(|key| outbox.get_key_value(&key));
             for (key, tracked) in tracked.filter(|(_, tracked)| !tracked.is_closed()) {
                 incidents.entry(key.id().to_owned()).or_default().closing = Some((key, tracked, problem));
             }
         }
     }
     let mut open_ids = BTreeSet::new();
-    for (key, tracked) in outbox.0.iter().filter(|(_, tracked)| tracked.stage != Stage::Seen) {
+    for (key, tracked) in outbox.iter().filter(|(_, tracked)| tracked.stage != Stage::Seen) {
         let id = tracked.cause.as_ref().map_or_else(|| key.id().to_owned(), |cause| format!("{}/{cause}", key.name()));
         let incident = incidents.entry(id).or_default();
         match ended.get(key) {
@@ -106,6 +107,9 @@ fn heading(key: &Key, tracked: &Tracked, absence: &Absence) -> Report {
     let (label, text) = match absence {
         Absence::Vanished => {
             (UNWATCHED, "The StatefulSet is deleted or no longer guarded, so it is no longer watched. The problem may remain.")
+        }
+        Absence::Forgotten => {
+            (UNWATCHED, "The ledger that recorded it was deleted, so it is no longer watched. The problem may remain.")
         }
         Absence::ShutDown => {
             (UNWATCHED, "The database is shut down, so it is no longer watched. The problem may return at its start.")

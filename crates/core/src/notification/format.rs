@@ -1,8 +1,8 @@
 //! The body that each chat takes, and how a text stays text in it.
 
+use jiff::Timestamp;
+use serde::Serialize;
 use serde_json::{Value, json};
-
-use super::message::Message;
 
 /// A zero-width space. It breaks up markup for which a chat has no escape.
 const BREAK: char = '\u{200b}';
@@ -23,6 +23,32 @@ pub enum Format {
     GoogleChat,
     /// A topic of ntfy.
     Ntfy,
+}
+
+/// One message.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Message {
+    /// The text for people, escaped for its format.
+    pub text: String,
+    /// Each problem that has begun, changed or ended, for programs.
+    pub problems: Vec<Change>,
+    /// Whether it reports a critical problem.
+    #[serde(skip)]
+    pub is_critical: bool,
+}
+
+/// The beginning, a change or the end of a problem.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Change {
+    /// `NAMESPACE/SET/KIND`.
+    pub id: String,
+    /// When the problem was first seen.
+    pub since: Timestamp,
+    /// Whether this is its end.
+    #[serde(rename = "resolved")]
+    pub has_ended: bool,
+    /// What is wrong.
+    pub text: String,
 }
 
 /// The headers and the content of a request.

@@ -75,12 +75,12 @@ impl Health {
     #[must_use]
     pub fn findings(&self, installation: &str, now: Timestamp) -> Vec<Finding> {
         let delivery = self.delivery.as_ref().filter(|_| self.keeps_failing(now)).map(|Failing { since, why }| {
-            let message = format!("no message has arrived since {since:.0}, so the heartbeat has stopped: {why}");
+            let message = format!("they have failed since {since:.0}, so the heartbeat has stopped: {why}");
             Finding::error(
                 Self::DELIVERY,
                 format!("{installation}/guardian-controller"),
                 message,
-                "correct the Secret, and test it: guardian check --notify",
+                "if the receiver is at fault, correct the Secret, and test it: guardian check --notify",
             )
         });
         let webhook = self.webhook_unreachable.filter(|since| now.duration_since(*since) >= AFTER_RESTART).map(|since| {
@@ -124,7 +124,7 @@ impl Observed for WebhookState {
         &self.problems
     }
 
-    fn absence(&self, _: &Kind, _: Option<&str>) -> Absence {
+    fn absence(&self, _: &Kind, _: Option<&str>, _: Timestamp) -> Absence {
         if self.is_tested { Absence::Ended } else { Absence::NotObserved }
     }
 }

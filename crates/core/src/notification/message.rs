@@ -1,10 +1,7 @@
 //! Puts reports into messages that every chat accepts.
 
-use jiff::Timestamp;
-use serde::Serialize;
-
-use super::format::Format;
-use super::outbox::{Effect, Key};
+use super::format::{Change, Format, Message};
+use super::tracked::{Effect, Key};
 use crate::quantity::counted;
 
 /// The most bytes of a message's text. Discord has the lowest limit, which is 2,000 characters.
@@ -35,18 +32,6 @@ pub struct Report {
     pub(super) effects: Vec<(Key, Effect)>,
 }
 
-/// One message.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Message {
-    /// The text for people, escaped for its format.
-    pub text: String,
-    /// Each problem that has begun, changed or ended, for programs.
-    pub problems: Vec<Change>,
-    /// Whether it reports a critical problem.
-    #[serde(skip)]
-    pub is_critical: bool,
-}
-
 /// A message, and the reports that count as posted when the receiver has accepted it.
 #[derive(Debug)]
 pub struct Batch<'r> {
@@ -54,20 +39,6 @@ pub struct Batch<'r> {
     pub message: Message,
     /// Its reports.
     pub reports: &'r [Report],
-}
-
-/// The beginning, a change or the end of a problem.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Change {
-    /// `NAMESPACE/SET/KIND`.
-    pub id: String,
-    /// When the problem was first seen.
-    pub since: Timestamp,
-    /// Whether this is its end.
-    #[serde(rename = "resolved")]
-    pub has_ended: bool,
-    /// What is wrong.
-    pub text: String,
 }
 
 impl Style {

@@ -1,12 +1,14 @@
 //! The reports about open problems that are due. One report has a cause with its consequences, or all problems of a node's disk.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use jiff::{SignedDuration, Timestamp};
 
 use super::Observed;
-use super::message::{Change, Report};
-use super::outbox::{Effect, Key, Outbox, Stage, Tracked, level};
+use super::format::Change;
+use super::message::Report;
+use super::tracked::{AllTracked, Effect, Key, Stage, Tracked, level};
 use crate::problem::{AFTER_RESTART, Entry, Problem, Severity};
 
 /// A critical problem is posted again after this time.
@@ -27,11 +29,11 @@ struct Known<'a> {
     name: &'a str,
     observed: &'a dyn Observed,
     entry: Entry<'a>,
-    outbox: &'a Outbox,
+    outbox: &'a AllTracked,
     now: Timestamp,
 }
 
-pub(super) fn due(outbox: &Outbox, by_name: &BTreeMap<String, &dyn Observed>, now: Timestamp) -> Vec<Report> {
+pub(super) fn due(outbox: &AllTracked, by_name: &BTreeMap<String, &dyn Observed>, now: Timestamp) -> Vec<Report> {
     let mut groups: BTreeMap<(&str, &str), Vec<Known<'_>>> = BTreeMap::new();
     for (name, observed) in by_name {
         for entry in Entry::all(observed.problems()) {
@@ -41,20 +43,25 @@ pub(super) fn due(outbox: &Outbox, by_name: &BTreeMap<String, &dyn Observed>, no
         }
     }
     let due_groups = groups.into_values().filter(|group| group.iter().any(Known::is_due));
-    let mut reports: Vec<Report> = due_groups.filter_map(|group| group.iter().filter_map(Known::report).reduce(join)).collect();
+    let mut reports: Vec<Report> = due_groups.filter_map(joined).collect();
     reports.sort_by_key(|report| !report.is_critical);
     reports
 }
 
-/// Adds another StatefulSet on the same disk.
-fn join(mut first: Report, other: Report) -> Report {
-    if first.lines.len() < 4 * MOST_LINES {
-        first.lines.push(format!("On the same disk: `{}`", other.id));
+/// The report of the most urgent StatefulSet of a group, with a line for each other one on the same disk.
+fn joined(mut group: Vec<Known<'_>>) -> Option<Report> {
+    group.sort_by_cached_key(|known| {
+        Reverse((known.entry.problems().filter_map(|problem| known.reason(problem)).max(), known.level()))
+    });
+    let (first, others) = group.split_first()?;
+    let mut report = first.report()?;
+    for other in others.iter().filter_map(Known::report) {
+        report.is_critical |= other.is_critical;
+        report.changes.extend(other.changes);
+        report.effects.extend(other.effects);
     }
-    first.is_critical |= other.is_critical;
-    first.changes.extend(other.changes);
-    first.effects.extend(other.effects);
-    first
+    report.lines.extend(at_most(others.iter().map(Known::as_neighbour).collect(), 2 * MOST_LINES));
+    Some(report)
 }
 
 fn reason(problem: &Problem, tracked: &Tracked, now: Timestamp) -> Option<Reason> {
@@ -74,7 +81,7 @@ fn reason(problem: &Problem, tracked: &Tracked, now: Timestamp) -> Option<Reason
 impl<'a> Known<'a> {
     fn tracked(&self, problem: &'a Problem) -> impl Iterator<Item = (Key, &'a Tracked)> {
         let outbox = self.outbox;
-        Key::all(self.name, problem).filter_map(move |key| outbox.0.get(&key).map(|tracked| (key, tracked)))
+        Key::all(self.name, problem).filter_map(move |key| outbox.get(&key).map(|tracked| (key, tracked)))
     }
 
     fn reason(&self, problem: &'a Problem) -> Option<Reason> {
@@ -83,6 +90,18 @@ impl<'a> Known<'a> {
 
     fn is_due(&self) -> bool {
         self.entry.problems().any(|problem| self.reason(problem).is_some())
+    }
+
+    fn level(&self) -> Option<u8> {
+        self.entry.problems().map(level).max()
+    }
+
+    fn as_neighbour(&self) -> String {
+        let mut line = format!("On the same disk: `{}/{}`.", self.name, self.entry.kind.name());
+        let critical = self.entry.consequences.iter().filter(|effect| effect.severity == Severity::Critical);
+        let sentences = critical.map(|effect| effect.facts.as_str()).chain(self.entry.done());
+        sentences.for_each(|sentence| line += &format!(" {sentence}"));
+        line
     }
 
     fn is_news(&self, problem: &'a Problem) -> bool {
@@ -129,8 +148,8 @@ impl<'a> Known<'a> {
     fn lines(&self, shown: &Entry<'_>) -> Vec<String> {
         let further_causes = shown.causes.iter().skip(1).map(|cause| cause.summary());
         let consequences = shown.consequences.iter().map(|effect| format!("Also `{}`: {}", effect.kind.name(), effect.summary()));
-        let mut lines = at_most(further_causes.collect());
-        lines.extend(at_most(consequences.collect()));
+        let mut lines = at_most(further_causes.collect(), MOST_LINES);
+        lines.extend(at_most(consequences.collect(), MOST_LINES));
         lines.extend(shown.impact().map(|impact| format!("Impact: {impact}")));
         lines.extend(shown.done().map(|done| format!("Done: {done}")));
         let command = self.observed.command();
@@ -150,7 +169,7 @@ impl<'a> Known<'a> {
         by_id.retain(|_, problems| problems.iter().any(|problem| self.is_news(problem) || self.reason(problem).is_some()));
         let change = |(id, problems): (String, Vec<&'a Problem>)| {
             let since = problems.iter().flat_map(|problem| self.tracked(problem)).map(|(_, tracked)| tracked.since).min()?;
-            let mut sentences = at_most(problems.iter().map(|problem| problem.summary()).collect());
+            let mut sentences = at_most(problems.iter().map(|problem| problem.summary()).collect(), MOST_LINES);
             sentences.extend(problems.iter().find_map(|problem| problem.done.clone()));
             sentences.extend(problems.iter().find_map(|problem| problem.remedy.clone()));
             let text = format!("{} See `{}`.", sentences.join(" "), self.observed.command());
@@ -160,9 +179,9 @@ impl<'a> Known<'a> {
     }
 }
 
-fn at_most(mut lines: Vec<String>) -> Vec<String> {
-    if lines.len() > MOST_LINES {
-        let further = lines.split_off(MOST_LINES - 1).len();
+fn at_most(mut lines: Vec<String>, most: usize) -> Vec<String> {
+    if lines.len() > most {
+        let further = lines.split_off(most - 1).len();
         lines.push(format!("There are {further} more."));
     }
     lines

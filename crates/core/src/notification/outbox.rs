@@ -2,93 +2,82 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::message::Report;
-use super::{Absence, Observed, ends, news};
-use crate::capacity::Shortage;
-use crate::problem::{Kind, Problem, Severity};
+use super::observed::{Absence, Observed};
+use super::tracked::{AllTracked, Effect, Key, Stage, Tracked, level};
+use super::{ends, news};
+use crate::problem::{AFTER_WAIT, Kind, Problem, Severity};
 
-/// A problem has ended when it has been absent for this long.
-const ABSENT_FOR: SignedDuration = SignedDuration::from_secs(45);
-/// A restart frees the memory, so it takes longer to see whether the cause is gone.
-const MEMORY_ABSENT_FOR: SignedDuration = SignedDuration::from_mins(15);
-/// Each pod on the disk of a node is measured within this time.
-const ALL_PODS_MEASURED: SignedDuration = SignedDuration::from_secs(75);
-/// The annotations of an object can have 256 KiB. Further problems wait for their turn, and the last part is kept for critical ones.
+/// The annotations of an object can have 256 KiB. Further problems wait for their turn, and the less urgent ones leave room for the others.
 const MOST_BYTES: usize = 250_000;
-const MOST_BYTES_OF_WARNINGS: usize = 225_000;
-/// The most bytes that a [`Tracked`] takes in JSON.
-const TRACKED_BYTES: usize = 215;
+const MOST_BYTES_OF_WARNINGS: usize = 200_000;
+const MOST_BYTES_OF_WAITS: usize = 100_000;
 
 /// The problems that have been seen, and whose end has not been posted yet.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Outbox(pub(super) BTreeMap<Key, Tracked>);
+pub struct Outbox(AllTracked);
 
-/// The ID of a problem, followed by its pod and by its volume, hook or step, with a space before each. Version 0.3.0 has stored only IDs.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(super) struct Key(String);
+/// The problem that the outbox has no room for others.
+struct Overflow(Vec<Problem>);
 
-/// One problem of one subject.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub(super) struct Tracked {
-    pub(super) since: Timestamp,
-    pub(super) stage: Stage,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) absent: Option<Timestamp>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) posted: Option<Timestamp>,
-    /// The highest [`level`] that has been posted.
-    #[serde(default)]
-    pub(super) level: u8,
-    /// The kind of the problem with whose end it is posted.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) cause: Option<String>,
+impl Overflow {
+    fn of(untracked: usize) -> Self {
+        let text = format!("There are too many problems, so {untracked} of them are not posted");
+        Self(Vec::from_iter((untracked > 0).then(|| Problem::new(Kind::TooManyProblems, text))))
+    }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub(super) enum Stage {
-    /// It may still pass by itself.
-    Seen,
-    Due,
-    Posted,
+impl Observed for Overflow {
+    fn name(&self) -> String {
+        "stateful-guardian/notifications".to_owned()
+    }
+
+    fn command(&self) -> String {
+        "guardian status -A".to_owned()
+    }
+
+    fn problems(&self) -> &[Problem] {
+        &self.0
+    }
+
+    fn absence(&self, _: &Kind, _: Option<&str>, _: Timestamp) -> Absence {
+        Absence::Ended
+    }
 }
 
-/// What happens to a tracked problem when its report has been accepted.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Effect {
-    Posted {
-        level: u8,
-    },
-    Removed,
-    /// It is remembered while the list has it as ended, so that its end is posted only once.
-    Closed,
-}
-
-/// A problem is posted again when this rises.
-pub(super) fn level(problem: &Problem) -> u8 {
-    u8::from(problem.severity == Severity::Critical) + u8::from(problem.is_read_only)
+/// Up to which size of the outbox a problem is added.
+fn room_for(problem: &Problem) -> usize {
+    match problem.severity {
+        _ if problem.kind == Kind::TooManyProblems => usize::MAX,
+        Severity::Critical => MOST_BYTES,
+        Severity::Warning if problem.kind.patience() == Some(AFTER_WAIT) => MOST_BYTES_OF_WAITS,
+        Severity::Warning => MOST_BYTES_OF_WARNINGS,
+    }
 }
 
 impl Outbox {
     /// Takes everything that is watched, and returns the reports that are due, the most urgent first.
     pub fn update(&mut self, all: &[&dyn Observed], now: Timestamp) -> Vec<Report> {
         let now = Timestamp::from_second(now.as_second()).unwrap_or(now);
-        let by_name: BTreeMap<String, &dyn Observed> = all.iter().map(|observed| (observed.name(), *observed)).collect();
-        let listed = self.see(&by_name, now);
+        let mut by_name: BTreeMap<String, &dyn Observed> = all.iter().map(|observed| (observed.name(), *observed)).collect();
+        let mut listed = self.see(&by_name, now);
+        let overflow = Overflow::of(listed.iter().filter(|key| !self.0.contains_key(key)).count());
+        listed.extend(self.see(&[(overflow.name(), &overflow as &dyn Observed)].into(), now));
+        by_name.insert(overflow.name(), &overflow);
         let mut ended = BTreeMap::new();
         for (key, tracked) in self.0.iter_mut().filter(|(key, _)| !listed.contains(key)) {
-            let absence = by_name.get(key.name()).map_or(Absence::Vanished, |observed| observed.absence(&key.kind(), key.pod()));
+            let ask = |observed: &&dyn Observed| observed.absence(&key.kind(), key.pod(), tracked.since);
+            let absence = by_name.get(key.name()).map_or(Absence::Vanished, ask);
             if tracked.miss(key, &absence, now) {
                 ended.insert(key.clone(), absence);
             }
         }
         self.0.retain(|key, tracked| tracked.stage != Stage::Seen || !ended.contains_key(key));
-        let mut reports = news::due(self, &by_name, now);
-        reports.extend(ends::due(self, &by_name, &ended, now));
+        let mut reports = news::due(&self.0, &by_name, now);
+        reports.extend(ends::due(&self.0, &by_name, &ended, now));
         reports
     }
 
@@ -113,9 +102,8 @@ impl Outbox {
         for (name, observed) in by_name {
             self.adopt_released(name, observed.problems(), now);
             for problem in observed.problems() {
-                let limit = if problem.severity == Severity::Critical { MOST_BYTES } else { MOST_BYTES_OF_WARNINGS };
                 for key in Key::all(name, problem) {
-                    if !self.0.contains_key(&key) && bytes + key.stored_bytes() <= limit {
+                    if !self.0.contains_key(&key) && bytes + key.stored_bytes() <= room_for(problem) {
                         bytes += key.stored_bytes();
                         self.0.insert(key.clone(), Tracked::new(now));
                     }
@@ -137,93 +125,4 @@ impl Outbox {
             }
         }
     }
-}
-
-impl Key {
-    fn of(name: &str, kind: &Kind, pod: Option<&str>, part: Option<&str>) -> Self {
-        let text = format!("{name}/{} {} {}", kind.name(), pod.unwrap_or_default(), part.unwrap_or_default());
-        Self(text.trim_end().to_owned())
-    }
-
-    /// A key for each pod of a problem, or one for the whole StatefulSet.
-    pub(super) fn all<'p>(name: &'p str, problem: &'p Problem) -> impl Iterator<Item = Self> + 'p {
-        let pods = problem.subject.pods.iter().map(|pod| Some(pod.as_str()));
-        let whole = problem.subject.pods.is_empty().then_some(None);
-        pods.chain(whole).map(move |pod| Self::of(name, &problem.kind, pod, problem.subject.part.as_deref()))
-    }
-
-    /// `NAMESPACE/SET/KIND`.
-    pub(super) fn id(&self) -> &str {
-        self.0.split(' ').next().unwrap_or_default()
-    }
-
-    /// `NAMESPACE/SET`.
-    pub(super) fn name(&self) -> &str {
-        self.id().rsplit_once('/').map_or("", |(name, _)| name)
-    }
-
-    pub(super) fn kind(&self) -> Kind {
-        Kind::named(self.id().rsplit('/').next().unwrap_or_default())
-    }
-
-    fn pod(&self) -> Option<&str> {
-        self.0.split(' ').nth(1).filter(|pod| !pod.is_empty())
-    }
-
-    /// The pod and the part, for people.
-    pub(super) fn subject(&self) -> &str {
-        self.0.split_once(' ').map_or("", |(_, subject)| subject.trim_start())
-    }
-
-    fn stored_bytes(&self) -> usize {
-        self.0.len() + TRACKED_BYTES
-    }
-}
-
-impl Tracked {
-    const fn new(since: Timestamp) -> Self {
-        Self { since, stage: Stage::Seen, absent: None, posted: None, level: 0, cause: None }
-    }
-
-    /// Whether its end has been posted.
-    pub(super) fn is_closed(&self) -> bool {
-        self.stage == Stage::Seen && self.posted.is_some()
-    }
-
-    fn see(&mut self, problem: &Problem, now: Timestamp) {
-        if self.is_closed()
-            && (problem.is_open() || problem.happened > self.posted.and_then(|at| at.checked_add(ABSENT_FOR).ok()))
-        {
-            *self = Self::new(now);
-        }
-        self.absent = None;
-        if let Some(cause) = &problem.cause {
-            self.cause = Some(cause.name().to_owned());
-        }
-        let is_warning_about_node = problem.subject.node.is_some() && problem.severity == Severity::Warning;
-        let patience = if is_warning_about_node { Some(ALL_PODS_MEASURED) } else { problem.kind.patience() };
-        let has_lasted = patience.is_some_and(|patience| now.duration_since(self.since) >= patience);
-        if self.stage == Stage::Seen && problem.is_open() && has_lasted {
-            self.stage = Stage::Due;
-        }
-    }
-
-    /// Notes that it is not listed, and returns whether it is over. What nobody has been told of needs no proof of its end.
-    fn miss(&mut self, key: &Key, absence: &Absence, now: Timestamp) -> bool {
-        if let Absence::ReplacedBy(worse) = absence {
-            self.cause = Some(worse.name().to_owned());
-        }
-        if self.stage != Stage::Seen && matches!(absence, Absence::NotObserved | Absence::ReplacedBy(_)) {
-            self.absent = None;
-            return false;
-        }
-        let absent = *self.absent.get_or_insert(now);
-        now.duration_since(absent) >= absent_for(&key.kind(), absence)
-    }
-}
-
-/// How long a problem has to be absent before it is over.
-pub(super) fn absent_for(kind: &Kind, absence: &Absence) -> SignedDuration {
-    let is_about_memory = matches!(kind, Kind::KilledForMemory | Kind::Shortage(Shortage::Memory));
-    if is_about_memory && *absence == Absence::Ended { MEMORY_ABSENT_FOR } else { ABSENT_FOR }
 }

@@ -3,7 +3,7 @@ mod incidents;
 use jiff::{SignedDuration, Timestamp};
 
 use super::*;
-use crate::problem::{Severity, Subject};
+use crate::problem::{Kind, Problem, Severity, Subject};
 
 fn minute(number: i64) -> Timestamp {
     Timestamp::UNIX_EPOCH + SignedDuration::from_mins(number)
@@ -34,7 +34,7 @@ impl Observed for Set {
         &self.problems
     }
 
-    fn absence(&self, _: &Kind, _: Option<&str>) -> Absence {
+    fn absence(&self, _: &Kind, _: Option<&str>, _: Timestamp) -> Absence {
         self.absence.clone()
     }
 }
@@ -157,6 +157,20 @@ fn the_databases_on_the_disk_of_a_node_make_one_report() {
 }
 
 #[test]
+fn the_database_with_news_leads_the_report_of_its_disk() {
+    let on_node = |name: &str, is_read_only: bool| {
+        let subject = Subject { node: Some("node-1".to_owned()), ..Subject::default() };
+        let done = is_read_only.then(|| "It is read-only.".to_owned());
+        Set { name: name.to_owned(), ..Set::with([Problem { subject, is_read_only, done, ..problem("volume-full") }]) }
+    };
+    let mut chat = Chat::new();
+    chat.round(&[&on_node("a/cache", false), &on_node("b/db", false), &on_node("c/db", false)], minute(0));
+    let text =
+        chat.round(&[&on_node("a/cache", false), &on_node("b/db", true), &on_node("c/db", true)], minute(1)).remove(0).text;
+    assert!(text.contains("Problem `b/db/volume-full`") && text.matches("It is read-only.").count() == 2, "{text}");
+}
+
+#[test]
 fn many_problems_make_few_messages_fit_into_an_annotation_and_leave_room_for_a_critical_one() {
     let long = |number: usize| {
         let cause = Some(Kind::Finding("c".repeat(40)));
@@ -170,6 +184,7 @@ fn many_problems_make_few_messages_fit_into_an_annotation_and_leave_room_for_a_c
     let messages = round(&sets, 1);
     assert!(messages.len() == 4 && messages.iter().all(|message| message.text.len() <= 1900), "{messages:?}");
     assert!(messages[3].text.ends_with("further reports. See `guardian status -A`."), "{}", messages[3].text);
+    assert!(messages.iter().flat_map(|message| &message.problems).any(|change| change.id.ends_with("/too-many-problems")));
     sets.push(Set::with([problem("volume-full")]));
     assert!(round(&sets, 2)[0].text.contains("`shop/db/volume-full` (critical)"));
     round(&[], 3);

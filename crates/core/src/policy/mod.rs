@@ -62,8 +62,8 @@ pub use in_force::{ByNamespace, Policies, Revisions};
 pub use limits::*;
 pub use parse::{digest, duration, parse, written_out};
 pub use parts::{
-    Collect, Deletion, Group, InitOrder, Inject, Metric, OwnPreStop, Poll, Protect, Quorum, ReadyAfter, Role, Traffic, Update,
-    Window,
+    Collect, Deletion, Group, InitOrder, Inject, Metric, OwnPreStop, Poll, Protect, Quorum, ReadyAfter, Role, Thresholds,
+    Traffic, Update, Window,
 };
 pub use problem::{Invalid, PolicyError, Problem};
 pub use rule::{Action, Amount, Budget, Condition, Growth, LEAST_BYTES, Rule, Stride, Threshold, Until, Usage};
@@ -155,7 +155,7 @@ pub struct Policy {
     /// The least size of the PVCs in bytes, by their name in `volumeClaimTemplates`.
     pub volumes: BTreeMap<String, u64>,
     /// The use from which a volume or the memory is reported.
-    pub warn_at: crate::capacity::Thresholds,
+    pub warn_at: Thresholds,
     /// The commands of `guardian drill`. See [`Policy::drill_commands`].
     pub drill: Option<Arc<Drill>>,
     /// What is valid, but can hardly be meant, in the order of the text. See [`Policy::warnings`].

@@ -168,6 +168,15 @@ pub struct Group {
     pub order: u32,
 }
 
+/// The percentages from which a shortage is reported, in place of the defaults.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Thresholds {
+    /// For the bytes and the inodes of each volume.
+    pub volume: Option<u64>,
+    /// For the memory limit of the container.
+    pub memory: Option<u64>,
+}
+
 /// A command that the controller runs regularly: the write check, `identity`, `inspect` or `reserve`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Poll {

@@ -47,19 +47,24 @@ fn possible_causes(effect: &Kind) -> Vec<Kind> {
     }
 }
 
-/// Gives each problem the kind of its first cause.
-pub(crate) fn link(problems: &mut [Problem]) {
+/// Gives each problem the kind of its first cause. A problem of `replicas` alone does not explain why the primary refuses writes.
+pub(crate) fn link(problems: &mut [Problem], replicas: &[String]) {
+    let is_of_replicas =
+        |cause: &Problem| !cause.subject.pods.is_empty() && cause.subject.pods.iter().all(|pod| replicas.contains(pod));
+    let direct_cause = |effect: &Problem| {
+        let needs_primary = effect.kind == Kind::Hold(Hold::NoWrites);
+        let explains =
+            |cause: &&Problem| cause.is_open() && can_affect(cause, effect) && !(needs_primary && is_of_replicas(cause));
+        possible_causes(&effect.kind)
+            .into_iter()
+            .find_map(|kind| problems.iter().filter(explains).find(|cause| cause.kind == kind))
+    };
     let first_cause = |problem: &Problem| {
-        let causes = std::iter::successors(direct_cause(problem, problems), |cause| direct_cause(cause, problems));
+        let causes = std::iter::successors(direct_cause(problem), |cause| direct_cause(cause));
         causes.last().map(|cause| cause.kind.clone())
     };
     let causes: Vec<Option<Kind>> = problems.iter().map(first_cause).collect();
     problems.iter_mut().zip(causes).for_each(|(problem, cause)| problem.cause = cause);
-}
-
-fn direct_cause<'p>(effect: &Problem, all: &'p [Problem]) -> Option<&'p Problem> {
-    let of_kind = |kind: Kind| all.iter().find(|cause| cause.kind == kind && cause.is_open() && can_affect(cause, effect));
-    possible_causes(&effect.kind).into_iter().find_map(of_kind)
 }
 
 /// A problem in one pod explains nothing in another pod, and a failed proof does not explain an overdue backup.
@@ -77,7 +82,7 @@ mod tests {
     fn causes(problems: &[(&str, &[&str])]) -> Vec<Option<String>> {
         let problem = |(kind, pods): &(&str, &[&str])| Problem::new(Kind::named(kind), "").in_pods(pods.iter().copied());
         let mut problems: Vec<Problem> = problems.iter().map(problem).collect();
-        link(&mut problems);
+        link(&mut problems, &["db-1".to_owned()]);
         problems.into_iter().map(|problem| problem.cause.map(|cause| cause.name().to_owned())).collect()
     }
 
@@ -93,6 +98,11 @@ mod tests {
             ("NoWrites", &[]),
         ];
         assert_eq!(causes(&problems), [None, full(), full(), None, full()]);
+    }
+
+    #[test]
+    fn a_replica_does_not_explain_an_outage() {
+        assert_eq!(causes(&[(FULL, &["db-1"]), ("NoWrites", &[])]), [None, None]);
     }
 
     #[test]

@@ -3,16 +3,10 @@
 use jiff::SignedDuration;
 use serde::{Serialize, Serializer};
 
-use super::{Severity, holds, rules};
+use super::severity::{AFTER_REPAIR, AFTER_RESTART, AFTER_WAIT, Severity};
+use super::{holds, rules};
 use crate::capacity::Shortage;
 use crate::reason::Hold;
-
-/// How long a problem has to last before it is posted, if a restart can cause it.
-pub const AFTER_RESTART: SignedDuration = SignedDuration::from_mins(1);
-/// The same if the guardian often mends it.
-pub const AFTER_REPAIR: SignedDuration = SignedDuration::from_mins(5);
-/// The same if it usually ends by itself.
-pub const AFTER_WAIT: SignedDuration = SignedDuration::from_mins(30);
 
 macro_rules! kinds {
     ($($(#[$comment:meta])* $variant:ident = $name:literal,)*) => {
@@ -100,6 +94,8 @@ kinds! {
     NotGuarded = "not-guarded",
     /// The API server does not reach the webhook.
     WebhookUnreachable = "webhook-unreachable",
+    /// The controller cannot remember all problems, so some are not posted.
+    TooManyProblems = "too-many-problems",
 }
 
 const NO_WRITES: &str = "Writes of the application fail or wait.";
@@ -112,7 +108,7 @@ impl Kind {
     pub fn patience(&self) -> Option<SignedDuration> {
         Some(match self {
             Self::Hold(hold) => return holds::patience(*hold),
-            Self::Finding(_) | Self::WebhookUnreachable => AFTER_RESTART,
+            Self::Finding(_) | Self::WebhookUnreachable | Self::TooManyProblems => AFTER_RESTART,
             Self::NoServerStarts | Self::CheckFails | Self::PodMissing | Self::RoleVacant | Self::HookFailed | Self::PodStuck => {
                 AFTER_REPAIR
             }
@@ -196,7 +192,7 @@ impl Kind {
             Self::WebhookUnreachable => {
                 "The databases run, but no harmful change or eviction is refused, and policies cannot be applied."
             }
-            Self::Hold(_) | Self::FirstRestart | Self::HookFailed | Self::TaskInterrupted => return None,
+            Self::Hold(_) | Self::FirstRestart | Self::HookFailed | Self::TaskInterrupted | Self::TooManyProblems => return None,
         })
     }
 

@@ -2,15 +2,6 @@
 
 use jiff::Timestamp;
 
-/// What the PVC of a volume says about its storage.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Storage {
-    /// The larger of its request and its capacity, in bytes.
-    pub size: u64,
-    /// Whether its StorageClass is known not to allow expansion.
-    pub is_fixed: bool,
-}
-
 /// One of a member's PVCs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Disk {

@@ -37,7 +37,7 @@ pub struct Observed {
     /// All PVCs of the pods within the current replicas.
     pub disks: Vec<Disk>,
     /// The storage of each bound PVC that a pod mounts, by the pod's ordinal and the name of the volume.
-    pub storage: BTreeMap<(u32, String), super::disk::Storage>,
+    pub storage: BTreeMap<(u32, String), crate::capacity::Storage>,
     /// What this process has learned about the roles of its pods, by ordinal.
     pub roles: BTreeMap<u32, RoleReport>,
     /// The roles that a pod had and none has now, with the time since when, as far as this process has seen it.

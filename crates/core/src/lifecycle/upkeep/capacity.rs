@@ -113,10 +113,10 @@ fn reported<'v>(view: &View<'v>, ordinal: u32, shortage: Shortage) -> Option<&'v
 mod tests {
     use guardian_hook::protocol::FileSystem;
 
-    use crate::capacity::Meter;
+    use crate::capacity::{Meter, Storage};
     use crate::ledger::VolumeUse;
     use crate::lifecycle::tests::example::{Example, policy_of};
-    use crate::lifecycle::{Disk, Mount, Node, Storage};
+    use crate::lifecycle::{Disk, Mount, Node};
 
     fn measure(example: &mut Example, percent: u64) {
         let mut meter = Meter::default();
@@ -161,7 +161,7 @@ mod tests {
                 volume: "data".into(),
                 path: "/data".into(),
             });
-            example.observed.storage.insert((1, "data".into()), Storage { size: claim_size << 30, is_fixed });
+            example.observed.storage.insert((1, "data".into()), Storage { request: 0, capacity: claim_size << 30, is_fixed });
             let node = Node {
                 name: "node-1".into(),
                 boot: String::new(),

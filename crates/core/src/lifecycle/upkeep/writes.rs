@@ -22,12 +22,18 @@ const SECOND_CHECK: SignedDuration = SignedDuration::from_secs(2);
 pub(crate) fn report(view: &View<'_>, decision: &mut Decision) {
     let Some(policy) = view.policy.filter(|_| is_meant_to_serve(view)) else { return };
     let Some((check, report)) = policy.writes.as_deref().zip(view.observed.writes.as_ref()) else { return };
+    // Only an accepted write ends an outage. A new controller, or one that cannot reach the pod, has no result at all.
+    let is_accepted = report.results.values().any(|result| *result == WriteResult::Accepted);
+    let outage = view.ledger.holds.iter().find(|hold| hold.reason == Hold::NoWrites.as_str()).filter(|_| !is_accepted);
+    let keep_outage =
+        |decision: &mut Decision| outage.iter().for_each(|hold| decision.hold(NAME, Hold::NoWrites, hold.why.clone()));
     let why = match refusal(view, report).or_else(|| absence(view, check)) {
         Some(why) => {
             // One failed check is no outage.
             let shortest = if has_primary_elsewhere(view) { RECONNECTING } else { SHORTEST_OUTAGE };
             let due = later(report.accepted, shortest.max(signed(check.every.saturating_mul(2)) + SECOND_CHECK));
             if view.now < due {
+                keep_outage(decision);
                 return decision.look_again(due);
             }
             Some(why)
@@ -55,7 +61,7 @@ pub(crate) fn report(view: &View<'_>, decision: &mut Decision) {
             decision.hold(NAME, Hold::NoWrites, format!("these replicas do not reach a primary that accepts writes: {why}"));
         }
         Some(why) => decision.hold(NAME, Hold::NoWrites, format!("the database does not accept writes: {why}")),
-        None => {}
+        None => keep_outage(decision),
     }
 }
 

@@ -10,10 +10,11 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::{Value, json};
 
 use super::Chat;
-use crate::capacity::{Shortage, Thresholds};
+use crate::capacity::Shortage;
 use crate::known::{self, Namespace, PodSummary, Policies, SetSummary, StoredLedger};
 use crate::ledger::PodUse;
 use crate::names;
+use crate::policy::Thresholds;
 
 const ROUND: SignedDuration = SignedDuration::from_secs(15);
 /// Stands for the output of a script, which no message may have.
@@ -23,6 +24,7 @@ const PRINTED: &str = "PRINTED";
 struct Incident {
     set: Value,
     state: Value,
+    ledger_created: Timestamp,
     records: Vec<Value>,
     pods: Vec<Value>,
     now: Timestamp,
@@ -39,6 +41,7 @@ impl Incident {
                 "spec": {"replicas": 2, "template": template, "volumeClaimTemplates": [{"metadata": {"name": "data"}}]},
             }),
             state: json!({"format": 1, "setUid": "s"}),
+            ledger_created: Timestamp::UNIX_EPOCH,
             records: Vec::new(),
             pods: vec![Value::Null; 2],
             now: "2027-01-04T03:00:00Z".parse().unwrap(),
@@ -95,6 +98,7 @@ impl Incident {
         let history: Vec<String> = self.records.iter().map(Value::to_string).collect();
         let data = BTreeMap::from([("state".to_owned(), self.state.to_string()), ("history".to_owned(), history.join("\n"))]);
         let ledger = StoredLedger::read(&ConfigMap { data: Some(data), ..ConfigMap::default() }).unwrap();
+        let ledger = StoredLedger { created: Some(self.ledger_created), ..ledger };
         let pods = self.pods.iter().filter_map(|pod| PodSummary::of(Pod::from_json_ref(pod))).map(Arc::new);
         SetSummary::of(&namespace, &object, guard, &policies, &known::by_set(pods, &BTreeMap::new()), Some(Arc::new(Ok(ledger))))
     }
@@ -227,6 +231,23 @@ fn neither_a_new_pod_nor_a_hold_nor_a_shutdown_resolves_an_outage() {
     incident.wait(600);
     let transcript = &incident.transcript;
     assert!(!transcript.contains("Resolved") && transcript.contains("No longer watched `shop/db/NoWrites`"), "{transcript}");
+}
+
+#[test]
+fn a_failed_restore_after_a_loss_is_posted_and_a_new_ledger_resolves_neither() {
+    let mut incident = Incident::new();
+    incident.ledger(&json!({"data": {"loss": {"since": incident.now, "why": PRINTED}}}));
+    incident.wait(60);
+    incident.ledger(&json!({"content": {"incomplete": {"backup": "4f1c9a2e"}}}));
+    incident.wait(60);
+    incident.ledger(&json!({"data": null, "content": null}));
+    incident.ledger_created = incident.now;
+    incident.wait(600);
+    let transcript = &incident.transcript;
+    assert!(
+        transcript.contains("half loaded") && transcript.contains("was deleted") && !transcript.contains("esolved"),
+        "{transcript}"
+    );
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Check, scalars};
-use crate::capacity::Thresholds;
+use crate::policy::parts::Thresholds;
 use crate::policy::problem::Problem;
 use crate::policy::schema;
 use crate::policy::written::value::{Scalar, Spanned};

@@ -45,6 +45,18 @@ fn a_refusal_is_reported_with_its_reason_after_15_seconds_and_until_a_write_succ
 }
 
 #[test]
+fn an_outage_lasts_while_its_pod_cannot_be_asked() {
+    let mut example = cluster(IN_PRIMARY);
+    let why = "the database does not accept writes: the disk is full";
+    let hold = serde_json::json!({"scenario": "writes", "reason": "NoWrites", "why": why, "since": example.now});
+    example.ledger.state.holds = vec![serde_json::from_value(hold).unwrap()];
+    example.observed.writes = Some(WriteReport { accepted: example.now, ..WriteReport::default() });
+    assert!(example.outage_after(600).is_some());
+    example.checked(0, WriteResult::Accepted);
+    assert_eq!(example.outage_after(0), None);
+}
+
+#[test]
 fn one_pod_that_accepts_writes_is_enough() {
     let mut example = cluster("");
     example.checked(0, full_disk());
