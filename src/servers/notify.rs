@@ -4,15 +4,19 @@
 //!
 //! | module | what |
 //! |---|---|
-//! | `notifier` | follows the leadership, and runs the rounds, the tests and the heartbeat |
+//! | `leadership` | follows whether this controller leads |
+//! | `notifier` | runs the rounds, the test messages and the heartbeat |
+//! | `webhook` | tests whether the API server reaches the webhook |
 //! | `delivery` | posts reports, so that one which is refused blocks no other |
 //! | `receiver` | the addresses in the mounted Secret, and the requests to them |
 //! | `store` | the Lease with the outbox, through which a command also asks for a test message |
 
 mod delivery;
+mod leadership;
 mod notifier;
 mod receiver;
 mod store;
+mod webhook;
 
 pub(crate) use notifier::{failing_metric, run};
 pub(crate) use store::request_test;

@@ -9,7 +9,7 @@
 //! | `outbox`, `tracked` | what has been seen and posted of each problem |
 //! | `news`, `ends` | the reports about open problems and about their ends that are due |
 //! | `message`, `format` | the messages with these reports, and their bodies for each chat |
-//! | `health` | whether messages arrive, and whether the API server reaches the webhook |
+//! | `health`, `webhook` | whether messages arrive, and whether the API server reaches the webhook |
 
 mod ends;
 mod format;
@@ -19,12 +19,14 @@ mod news;
 mod observed;
 mod outbox;
 mod tracked;
+mod webhook;
 
 pub use format::{Body, Change, Format, Message, is_about_message};
-pub use health::{Failing, Health, WebhookState};
+pub use health::{Failing, Health};
 pub use message::{Batch, Report, Style};
 pub use observed::{Absence, Observed};
 pub use outbox::Outbox;
+pub use webhook::{Reach, WebhookState};
 
 #[cfg(test)]
 mod tests;

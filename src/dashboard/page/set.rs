@@ -53,11 +53,12 @@ pub(super) fn head(set: &SetSummary, now: Timestamp) -> Markup {
 fn problem(entry: &Entry<'_>) -> Markup {
     html! {
         div class={ "problem " (words::severity(entry.severity()).class()) } {
-            p { (words::problem(entry)) " " span.sub { (entry.meaning().unwrap_or_default()) } }
+            p { (words::problem(entry)) }
             @for cause in &entry.causes { p { (words::prose(&cause.details)) } }
             @if !entry.consequences.is_empty() {
                 ul { @for effect in &entry.consequences { li { (words::prose(&effect.details)) } } }
             }
+            @if let Some(meaning) = entry.meaning() { p.muted { (words::prose(&meaning)) } }
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Follows the leadership, and runs the rounds, the tests and the heartbeat.
+//! Runs the rounds, the test messages and the heartbeat.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -7,26 +7,20 @@ use futures::StreamExt as _;
 use guardian_cluster::clock::Clock;
 use guardian_cluster::mutex::Mutex;
 use guardian_core::known::Observation;
-use guardian_core::names::{LEASE, POLICY_WEBHOOK};
-use guardian_core::notification::{Health, Observed, Outbox, Report, WebhookState};
-use guardian_objects::WebhookRefusal;
-use jiff::SignedDuration;
-use k8s_openapi::api::coordination::v1::Lease;
+use guardian_core::notification::{Health, Observed, Outbox, Reach, Report, WebhookState};
 use prometheus::{IntGauge, Registry};
-use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::delivery::Delivery;
+use super::leadership::{LOOK_EVERY, Leadership, Standing};
 use super::receiver::{HEARTBEAT_URL, Receiver, URL};
 use super::store::Store;
-use crate::plumbing::approve::submit_invalid_policy;
+use super::webhook;
 use crate::plumbing::cluster::Cluster;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::now;
 use crate::watched::{Reader, Scope, Summaries, Watched};
 
-/// How often a controller looks whether it leads, and whether a test is requested.
-const LOOK_EVERY: Duration = Duration::from_secs(5);
 /// The pause after a round, in which the changes of one incident come together.
 const SHORTEST_PAUSE: Duration = Duration::from_secs(2);
 /// Without a change, problems still become due with time.
@@ -37,33 +31,20 @@ const BETWEEN_MESSAGES: Duration = Duration::from_secs(1);
 const HEARTBEAT_EVERY: Duration = Duration::from_secs(60);
 /// The heartbeat stops if no round has read and delivered everything for this long.
 const HEALTHY_FOR: Duration = Duration::from_mins(2);
-const TEST_WEBHOOK_EVERY: Duration = Duration::from_secs(60);
-/// A controller that has not renewed its Lease for this long has stopped leading.
-const RENEWED_WITHIN: SignedDuration = SignedDuration::from_secs(10);
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Standing {
-    Leads,
-    /// The Lease cannot be read, or was not renewed. Nothing is posted, but the watches go on.
-    Unsure,
-    StandsBy,
-}
 
 struct Notifier {
     cluster: Cluster,
-    /// The name of this process in the Lease.
-    identity: String,
+    leadership: Leadership,
     receiver: Receiver,
-    standing: watch::Sender<Standing>,
     /// When a round has last read all problems, and delivered what was due.
     last_good_round: Mutex<Option<Instant>>,
-    /// The result of the last test of the webhook, if that has shown anything.
-    reaches_webhook: Mutex<Option<bool>>,
     failing: IntGauge,
 }
 
 /// What a leader remembers between its rounds.
-struct Term {
+struct Term<'r> {
+    /// The result of the last test of the webhook.
+    reach: &'r Mutex<Reach>,
     summaries: Summaries,
     outbox: Outbox,
     health: Health,
@@ -84,44 +65,18 @@ pub(crate) fn failing_metric(registry: &Registry) -> prometheus::Result<IntGauge
 pub(crate) async fn run(cluster: Cluster, identity: String, secret: PathBuf, failing: IntGauge) {
     let notifier = Notifier {
         cluster,
-        identity,
+        leadership: Leadership::new(identity),
         receiver: Receiver { secret },
-        standing: watch::Sender::new(Standing::StandsBy),
         last_good_round: Mutex::default(),
-        reaches_webhook: Mutex::default(),
         failing,
     };
-    tokio::join!(notifier.follow_lease(), notifier.take_turns(), notifier.answer_tests(), notifier.beat());
+    tokio::join!(notifier.leadership.follow(&notifier.cluster), notifier.take_turns(), notifier.answer_tests(), notifier.beat());
 }
 
 impl Notifier {
-    async fn follow_lease(&self) {
-        loop {
-            let lease = self.cluster.find::<Lease>(&self.cluster.installation, LEASE).await;
-            let standing = lease.map_or(Standing::Unsure, |lease| self.standing_in(lease.unwrap_or_default()));
-            self.standing.send_replace(standing);
-            sleep(LOOK_EVERY).await;
-        }
-    }
-
-    fn standing_in(&self, lease: Lease) -> Standing {
-        let spec = lease.spec.unwrap_or_default();
-        let is_renewed = spec.renew_time.is_some_and(|time| now().duration_since(time.0) < RENEWED_WITHIN);
-        match (spec.holder_identity.as_ref() == Some(&self.identity), is_renewed) {
-            (true, true) => Standing::Leads,
-            (true, false) => Standing::Unsure,
-            (false, _) => Standing::StandsBy,
-        }
-    }
-
-    async fn until(&self, wanted: Standing) {
-        // `self` owns the sender, so this cannot fail.
-        let _ = self.standing.subscribe().wait_for(|standing| *standing == wanted).await;
-    }
-
     async fn beat(&self) {
         loop {
-            self.until(Standing::Leads).await;
+            self.leadership.until(Standing::Leads).await;
             let is_healthy =
                 self.has_only_heartbeat() || self.last_good_round.lock().is_some_and(|at| at.elapsed() < HEALTHY_FOR);
             if !is_healthy || !self.receiver.has(HEARTBEAT_URL) {
@@ -137,7 +92,7 @@ impl Notifier {
 
     async fn answer_tests(&self) {
         loop {
-            self.until(Standing::Leads).await;
+            self.leadership.until(Standing::Leads).await;
             if let Err(error) = self.answer_test().await {
                 tracing::warn!(why = error.to_string(), "it is unknown whether a test message is requested");
             }
@@ -165,10 +120,10 @@ impl Notifier {
 
     async fn take_turns(&self) {
         loop {
-            self.until(Standing::Leads).await;
+            self.leadership.until(Standing::Leads).await;
             tokio::select! {
                 Err(error) = self.lead() => tracing::warn!(why = error.to_string(), "notifications are delayed"),
-                () = self.until(Standing::StandsBy) => {}
+                () = self.leadership.until(Standing::StandsBy) => {}
             }
             *self.last_good_round.lock() = None;
             self.failing.set(0);
@@ -183,7 +138,9 @@ impl Notifier {
         }
         let store = Store::open(&self.cluster).await?;
         let health = store.health().filter(|health| health.is_current(now())).unwrap_or_default();
+        let reach = Mutex::default();
         let mut term = Term {
+            reach: &reach,
             summaries: Summaries::default(),
             outbox: store.outbox(),
             health,
@@ -201,16 +158,20 @@ impl Notifier {
         let rounds = async {
             loop {
                 let changed = watched.changed.notified();
-                self.until(Standing::Leads).await;
+                self.leadership.until(Standing::Leads).await;
                 self.round(&mut term, &watched).await;
                 let _ = tokio::join!(timeout(LONGEST_PAUSE, changed), sleep(SHORTEST_PAUSE));
             }
         };
-        tokio::join!(changes.for_each(async |()| watched.changed.notify_one()), rounds, self.test_webhook(&watched));
+        tokio::join!(
+            changes.for_each(async |()| watched.changed.notify_one()),
+            rounds,
+            webhook::test(&self.cluster, &watched, &reach)
+        );
         Ok(())
     }
 
-    async fn round(&self, term: &mut Term, watched: &Watched) {
+    async fn round(&self, term: &mut Term<'_>, watched: &Watched) {
         if !watched.is_settled() {
             return;
         }
@@ -230,7 +191,7 @@ impl Notifier {
     }
 
     /// The result is `None` during the pause after a failed delivery.
-    async fn post_what_is_due(&self, term: &mut Term, watched: &Watched) -> Option<Result<(), String>> {
+    async fn post_what_is_due(&self, term: &mut Term<'_>, watched: &Watched) -> Option<Result<(), String>> {
         let reports = self.due_reports(term, watched);
         if reports.is_empty() || self.has_only_heartbeat() {
             return Some(Ok(()));
@@ -247,18 +208,18 @@ impl Notifier {
         Some(result)
     }
 
-    fn due_reports(&self, term: &mut Term, watched: &Watched) -> Vec<Report> {
+    fn due_reports(&self, term: &mut Term<'_>, watched: &Watched) -> Vec<Report> {
         let now = now();
         term.summaries.update(&Scope::Enabled, watched, now);
         let sets: Vec<Observation<'_>> = term.summaries.sets().filter_map(|set| set.observe(now)).collect();
-        let is_reached = *self.reaches_webhook.lock();
-        is_reached.into_iter().for_each(|is_reached| term.health.note_webhook(is_reached, now));
-        let webhook = WebhookState::new(&self.cluster.installation, is_reached);
+        let reach = *term.reach.lock();
+        term.health.note_webhook(reach, now);
+        let webhook = WebhookState::new(&self.cluster.installation, reach);
         let all: Vec<&dyn Observed> = sets.iter().map(|set| set as &dyn Observed).chain([&webhook as &dyn Observed]).collect();
         term.outbox.update(&all, now)
     }
 
-    async fn save(&self, term: &mut Term) -> Result<(), Failure> {
+    async fn save(&self, term: &mut Term<'_>) -> Result<(), Failure> {
         if term.outbox != term.stored_outbox || term.health.differs_from(&term.stored_health, now()) {
             term.health.at = now();
             Store::save(&self.cluster, &term.outbox, &term.health).await?;
@@ -266,26 +227,5 @@ impl Notifier {
             term.stored_health.clone_from(&term.health);
         }
         Ok(())
-    }
-
-    /// Only the API server can tell whether it reaches the webhook, so it is given an invalid policy as a dry run.
-    async fn test_webhook(&self, watched: &Watched) {
-        let mut failed_attempts = 0;
-        loop {
-            sleep(LOOK_EVERY).await;
-            let namespaces = watched.namespaces_with_ledgers();
-            let Some(namespace) = namespaces.iter().cycle().nth(failed_attempts) else { continue };
-            let is_reached = match submit_invalid_policy(&self.cluster, namespace).await.map_err(|error| error.to_string()) {
-                Ok(()) => Some(false),
-                Err(message) if message.contains(POLICY_WEBHOOK) => {
-                    Some(WebhookRefusal::of(&message, POLICY_WEBHOOK) == Some(WebhookRefusal::Denied))
-                }
-                Err(_) => None,
-            };
-            // The fault may be that of one namespace.
-            failed_attempts += usize::from(is_reached != Some(true));
-            *self.reaches_webhook.lock() = is_reached;
-            sleep(if is_reached == Some(false) { RETRY_AFTER / 2 } else { TEST_WEBHOOK_EVERY - LOOK_EVERY }).await;
-        }
     }
 }

@@ -17,8 +17,6 @@ use crate::problem::{self, Kind, Problem, Severity};
 
 /// An action of the guardian is named with a problem for this long.
 const RECENT: SignedDuration = SignedDuration::from_mins(30);
-/// The hooks and actions with which the guardian repairs a pod.
-const REPAIRS: [&str; 5] = ["recreate", "rejoin", "reinit", "resize", "fence"];
 
 impl SetSummary {
     /// What is wrong with it, and a failover that has just ended. The most urgent problems come first.
@@ -45,7 +43,7 @@ impl SetSummary {
         all.extend(self.ledger_error().map(|error| Problem::quoting(Kind::LedgerUnreadable, error)));
         all.extend(self.missing_guard());
         for problem in all.iter_mut().filter(|problem| problem.done.is_none()) {
-            problem.done = self.last_repair(&problem.subject.pods, now);
+            problem.done = self.last_repair(problem, now);
         }
         all.sort_by_key(|problem| std::cmp::Reverse(problem.severity));
         problem::link(&mut all, &self.replicas());
@@ -85,9 +83,13 @@ impl SetSummary {
         self.lacks_pods() && self.not_created().is_none()
     }
 
-    fn last_repair(&self, pods: &[String], now: Timestamp) -> Option<String> {
-        let recent = self.ledger()?.records.iter().rev().take_while(|record| now.duration_since(record.at) < RECENT);
-        let mut repairs = recent.filter(|record| REPAIRS.contains(&record.hook.as_str()) && pods.contains(&record.pod));
+    fn last_repair(&self, problem: &Problem, now: Timestamp) -> Option<String> {
+        let began = problem.happened.unwrap_or(now - RECENT);
+        let recent = self.ledger()?.records.iter().rev().take_while(|record| record.at >= began);
+        let is_repair = |record: &&Record| {
+            repairs(&problem.kind).contains(&record.hook.as_str()) && problem.subject.pods.contains(&record.pod)
+        };
+        let mut repairs = recent.filter(is_repair);
         let repair = repairs.find(|record| matches!(record.verdict, Verdict::Succeeded | Verdict::Failed))?;
         let result = if repair.verdict == Verdict::Succeeded { "succeeded" } else { "failed" };
         Some(format!("The guardian has run `{}` for {} at {}, which has {result}.", repair.hook, repair.pod, time(repair.at)))
@@ -262,6 +264,16 @@ impl SetSummary {
             problem.with_facts(&format!("`{}` has failed, and the guardian has stopped trying", record.hook))
         };
         failed.map(problem).collect()
+    }
+}
+
+/// The hooks and actions that can help against a problem.
+const fn repairs(kind: &Kind) -> &'static [&'static str] {
+    match kind {
+        Kind::Shortage(_) => &["resize"],
+        Kind::KilledForMemory | Kind::CrashedOnFullVolume | Kind::PodStuck => &["resize", "recreate", "rejoin", "reinit"],
+        Kind::Finding(_) | Kind::HookFailed | Kind::PodShed => &["recreate", "reinit"],
+        _ => &[],
     }
 }
 

@@ -3,9 +3,9 @@
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
-use super::{Absence, Observed};
+use super::webhook::{self, Reach};
 use crate::finding::Finding;
-use crate::problem::{AFTER_RESTART, Kind, Problem};
+use crate::problem::AFTER_RESTART;
 
 /// A delivery counts as failing after this time. A restart of the receiver is over before.
 const PATIENCE: SignedDuration = SignedDuration::from_mins(2);
@@ -47,8 +47,12 @@ impl Health {
     }
 
     /// Takes the result of a test of the webhook.
-    pub fn note_webhook(&mut self, is_reached: bool, now: Timestamp) {
-        self.webhook_unreachable = self.webhook_unreachable.or(Some(now)).filter(|_| !is_reached);
+    pub fn note_webhook(&mut self, reach: Reach, now: Timestamp) {
+        match reach {
+            Reach::Unreachable => self.webhook_unreachable = self.webhook_unreachable.or(Some(now)),
+            Reach::Reached | Reach::NothingGuarded => self.webhook_unreachable = None,
+            Reach::Unknown => {}
+        }
     }
 
     /// Whether the delivery has failed for so long that the heartbeat stops.
@@ -85,47 +89,9 @@ impl Health {
         });
         let webhook = self.webhook_unreachable.filter(|since| now.duration_since(*since) >= AFTER_RESTART).map(|since| {
             let message = format!("the API server has not reached it since {since:.0}, so nothing is refused");
-            Finding::error("webhook is called", format!("{installation}/guardian-webhook"), message, WEBHOOK_REMEDY)
+            Finding::error("webhook is called", format!("{installation}/guardian-webhook"), message, webhook::REMEDY)
         });
         delivery.into_iter().chain(webhook).collect()
-    }
-}
-
-const WEBHOOK_REMEDY: &str =
-    "check its pods and its certificate, and whether a NetworkPolicy or a firewall blocks the API server";
-
-/// The webhook, as the controller's last test has shown it.
-pub struct WebhookState {
-    installation: String,
-    is_tested: bool,
-    problems: Vec<Problem>,
-}
-
-impl WebhookState {
-    /// `is_reached` is `None` if the test has shown nothing.
-    #[must_use]
-    pub fn new(installation: &str, is_reached: Option<bool>) -> Self {
-        let problem = Problem::new(Kind::WebhookUnreachable, "The API server does not reach the guardian's webhook");
-        let problems = Vec::from_iter((is_reached == Some(false)).then(|| problem.with_remedy(WEBHOOK_REMEDY)));
-        Self { installation: installation.to_owned(), is_tested: is_reached.is_some(), problems }
-    }
-}
-
-impl Observed for WebhookState {
-    fn name(&self) -> String {
-        format!("{}/guardian-webhook", self.installation)
-    }
-
-    fn command(&self) -> String {
-        format!("guardian check --installation {}", self.installation)
-    }
-
-    fn problems(&self) -> &[Problem] {
-        &self.problems
-    }
-
-    fn absence(&self, _: &Kind, _: Option<&str>, _: Timestamp) -> Absence {
-        if self.is_tested { Absence::Ended } else { Absence::NotObserved }
     }
 }
 
@@ -152,7 +118,7 @@ mod tests {
     fn only_a_change_or_a_lasting_fault_is_stored() {
         let mut health = Health::default();
         assert!(!health.differs_from(&Health::default(), minute(60)));
-        health.note_webhook(false, minute(60));
+        health.note_webhook(Reach::Unreachable, minute(60));
         assert!(health.differs_from(&Health::default(), minute(60)));
         let stored = Health { at: minute(60), ..health.clone() };
         assert_eq!([64, 65].map(|now| health.differs_from(&stored, minute(now))), [false, true]);

@@ -61,7 +61,7 @@ impl Style {
         let mut batches = Vec::new();
         while !reports.is_empty() {
             let mut text = self.heading();
-            let mut count = self.append(&mut text, reports, Report::whole);
+            let mut count = self.append(&mut text, reports, Report::whole, "\n\n");
             if count < reports.len() && batches.len() + 1 == MOST_MESSAGES {
                 text = self.overview(reports);
                 count = reports.len();
@@ -77,7 +77,7 @@ impl Style {
 
     fn overview(&self, reports: &[Report]) -> String {
         let mut text = self.heading();
-        let named = self.append(&mut text, reports, Report::headline);
+        let named = self.append(&mut text, reports, Report::headline, "\n");
         let rest = if named < reports.len() {
             format!("There are {}. ", counted(reports.len() - named, "further report"))
         } else {
@@ -87,11 +87,10 @@ impl Style {
     }
 
     /// Appends as many reports as fit, and returns their number. The first one is cut if it does not fit.
-    fn append(&self, text: &mut String, reports: &[Report], lines: fn(&Report) -> Vec<String>) -> usize {
+    fn append(&self, text: &mut String, reports: &[Report], lines: fn(&Report) -> Vec<String>, separator: &str) -> usize {
         const LAST_LINE: usize = 70;
         for (count, report) in reports.iter().enumerate() {
             let lines: Vec<String> = lines(report).iter().map(|line| self.format.as_text(line)).collect();
-            let separator = if lines.len() > 1 { "\n\n" } else { "\n" };
             let addition = format!("{}{}", if count == 0 { "\n" } else { separator }, lines.join("\n"));
             if count > 0 && text.len() + addition.len() > MOST_BYTES - LAST_LINE {
                 return count;
