@@ -1,9 +1,12 @@
 //! How much disk space and memory the pods of a StatefulSet use, and which of them have crashed for lack of either.
 
 use crate::ledger::{Capacity, Place, PodUse, Reported, ReserveState};
-use crate::quantity::rounded;
+use crate::quantity::{counted, rounded};
+use crate::reason::Start;
 use crate::stored_sentences::{says_read_only, shortage_without_quotation};
 use crate::{failed_start, names};
+use std::collections::BTreeMap;
+
 use jiff::{SignedDuration, Timestamp};
 
 use super::namespace::time;
@@ -14,6 +17,8 @@ use crate::problem::{Kind, Problem, Subject};
 
 /// How long a kill for lack of memory is reported after the container has started again.
 const KILL_IS_REPORTED_FOR: SignedDuration = SignedDuration::from_hours(1);
+/// The same after its pod has been replaced, which may have raised the limit.
+const KILL_OUTLASTS_POD_FOR: SignedDuration = SignedDuration::from_mins(15);
 const READ_ONLY: &str =
     "The guardian has released its reserve, and made the database read-only. Writes return by themselves when there is room.";
 const EVICTION: &str =
@@ -151,6 +156,21 @@ impl SetSummary {
         })
     }
 
+    /// A new pod does not show the kills of its predecessor, but the history does.
+    pub(super) fn kills_of_replaced_pods(&self, now: Timestamp) -> Vec<Problem> {
+        let records = self.ledger().filter(|_| !self.is_scaled_to_zero()).into_iter().flat_map(|ledger| &ledger.records);
+        let kills = records
+            .filter(|record| record.reason == Start::OomKilled.as_str() && now.duration_since(record.at) < KILL_OUTLASTS_POD_FOR);
+        let of_replaced = kills.filter(|record| self.pods.iter().all(|pod| pod.uid != record.pod_uid || pod.stopping));
+        let last_kills: BTreeMap<&str, Timestamp> = of_replaced.map(|record| (record.pod.as_str(), record.at)).collect();
+        let problem = |(pod, at): (&str, Timestamp)| {
+            let facts = format!("The pod was killed for lack of memory at about {}, and has been deleted since.", time(at));
+            let problem = Problem::quoting(Kind::KilledForMemory, format!("{pod}: {facts} {MORE_MEMORY}"));
+            problem.in_pods([pod]).with_facts(&facts).with_remedy(MORE_MEMORY)
+        };
+        last_kills.into_iter().map(problem).collect()
+    }
+
     /// The line in the log of a crashed pod that names the cause. After a kill, that is its last line.
     pub(super) fn last_message(&self, pod: &PodSummary) -> Option<String> {
         let log = self.last_logs.get(&pod.name)?;
@@ -174,7 +194,8 @@ impl SetSummary {
                 return None;
             };
             let restarts =
-                if pod.restarts > 1 { format!(", and the pod has had {} restarts", pod.restarts) } else { String::new() };
+                (crash.earlier_restarts > 0).then(|| format!(", after {}", counted(crash.earlier_restarts, "earlier restart")));
+            let restarts = restarts.unwrap_or_default();
             let facts = format!("The container {} {cause} at {}{restarts}.", crash.container, time(crash.at));
             let message = about_disk.map(excerpt).or_else(|| self.last_message(pod));
             let quotation = message.map(|line| format!(" Its last message was: {line}")).unwrap_or_default();

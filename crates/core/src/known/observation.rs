@@ -53,7 +53,7 @@ impl Observed for Observation<'_> {
     }
 
     fn absence(&self, kind: &Kind, pod: Option<&str>, since: Timestamp) -> Absence {
-        if self.set.in_force().is_none() && self.set.guard.awaits.is_none() && *kind != Kind::DataInDoubt {
+        if !self.set.is_measured() && *kind != Kind::DataInDoubt {
             return Absence::Vanished;
         }
         if is_only_in_ledger(kind)

@@ -52,6 +52,8 @@ pub struct Crash {
     pub is_previous: bool,
     pub(super) at: Timestamp,
     pub(super) is_oom_kill: bool,
+    /// How often the container had restarted before.
+    pub(super) earlier_restarts: u64,
 }
 
 impl Crash {
@@ -62,6 +64,7 @@ impl Crash {
             is_previous: status.termination().is_none(),
             at: ended.finished_at()?,
             is_oom_kill: ended.reason() == "OOMKilled",
+            earlier_restarts: status.restarts().saturating_sub(status.is_running().into()),
         })
     }
 

@@ -14,6 +14,7 @@ use crate::ledger::names::FAILOVER;
 use crate::ledger::{self, ExchangeStage, Record, Reported, Verdict};
 use crate::pending::{is_stranded, stranded_advice};
 use crate::problem::{self, Kind, Problem, Severity};
+use crate::reason::Hold;
 
 /// An action of the guardian is named with a problem for this long.
 const RECENT: SignedDuration = SignedDuration::from_mins(30);
@@ -25,14 +26,14 @@ impl SetSummary {
         let mut all = self.problems_of_data();
         all.extend(self.unattended_reserve().map(|text| Problem::new(Kind::ReserveUnattended, text)));
         all.extend(self.shortages());
-        all.extend(self.causes_of_crashes(now).chain(self.killed_processes(now)));
+        all.extend(self.causes_of_crashes(now).chain(self.killed_processes(now)).chain(self.kills_of_replaced_pods(now)));
         all.extend(self.problem_of_failover(now));
         all.extend(self.damaged_repository().map(|text| Problem::new(Kind::RepositoryDamaged, text)));
         all.extend(self.advice_to_restore(now).map(|text| Problem::new(Kind::NoServerStarts, text)));
         all.extend(self.holds().iter().filter_map(of_hold));
         all.extend(self.findings().chain(self.failing_checks()));
         all.extend(self.first_restart().map(|text| Problem::new(Kind::FirstRestart, text)));
-        all.extend(self.unfinished_restore().or_else(|| self.not_created()).map(|text| Problem::quoting(Kind::PodMissing, text)));
+        all.extend(self.missing_pod());
         all.extend(self.vacant_role().map(|text| Problem::new(Kind::RoleVacant, text)));
         all.extend(self.failed_hooks().into_iter().chain(self.interrupted_tasks()));
         all.extend(self.failed_backups());
@@ -44,6 +45,11 @@ impl SetSummary {
         all.extend(self.missing_guard());
         for problem in all.iter_mut().filter(|problem| problem.done.is_none()) {
             problem.done = self.last_repair(problem, now);
+        }
+        if !self.is_measured() {
+            all.iter_mut()
+                .filter(|problem| problem.kind.is_measurement())
+                .for_each(|problem| problem.state = problem::State::NotObserved);
         }
         all.sort_by_key(|problem| std::cmp::Reverse(problem.severity));
         problem::link(&mut all, &self.replicas());
@@ -71,6 +77,20 @@ impl SetSummary {
         self.other_holds(operations).into_iter().filter(|hold| of_hold(hold).is_none()).collect()
     }
 
+    /// Whether the controller runs the checks of a policy in it. The last valid revision of an invalid policy stays in force.
+    pub(super) fn is_measured(&self) -> bool {
+        let is_invalid = self.holds().iter().any(|hold| hold.reason == Hold::PolicyInvalid.as_str());
+        self.in_force().is_some() || self.guard.awaits.is_some() || is_invalid
+    }
+
+    /// A problem that leaves no pod ready is an outage.
+    fn unless_another_serves(&self, problem: Problem) -> Problem {
+        if self.pods.iter().any(|pod| pod.ready) {
+            return problem;
+        }
+        Problem { severity: Severity::Critical, impact: Some("No pod is ready, so the application cannot connect."), ..problem }
+    }
+
     /// The pods beside the primary, if one is known.
     pub(super) fn replicas(&self) -> Vec<String> {
         let has_primary = self.pods.iter().any(|pod| pod.is_primary());
@@ -80,7 +100,7 @@ impl SetSummary {
     /// Whether it lacks pods, and only an Event could say why.
     #[must_use]
     pub fn lacks_pods_without_reason(&self) -> bool {
-        self.lacks_pods() && self.not_created().is_none()
+        self.lacks_pods() && self.missing_pod().is_none()
     }
 
     fn last_repair(&self, problem: &Problem, now: Timestamp) -> Option<String> {
@@ -179,21 +199,25 @@ impl SetSummary {
         let has_other_copy = self.pods.iter().any(|other| other.ready);
         let advice = is_stranded(what)
             .then(|| format!("; {}", stranded_advice(&self.namespace.name, self.name(), &pod.name, has_other_copy)));
-        let quotation = || self.last_message(pod).map(|line| format!(". Its log says: {line}"));
-        let details = format!("{}: {what}{}", pod.name, advice.or_else(quotation).unwrap_or_default());
-        let problem = Problem::quoting(Kind::PodStuck, details).in_pods([&pod.name]);
-        if has_other_copy {
-            return Some(problem);
-        }
-        Some(Problem {
-            severity: Severity::Critical,
-            impact: Some("No pod is ready, so the application cannot connect."),
-            ..problem
-        })
+        let namespace = &self.namespace.name;
+        let command = match &pod.crash {
+            Some(crash) => format!("kubectl -n {namespace} logs {} -c {}", pod.name, crash.container),
+            None => format!("kubectl -n {namespace} describe pod {}", pod.name),
+        };
+        let remedy = format!("Find the cause with `{command}`");
+        let quotation = self.last_message(pod).map(|line| format!(". Its log says: {line}")).unwrap_or_default();
+        let problem = match advice {
+            Some(advice) => Problem::quoting(Kind::PodStuck, format!("{}: {what}{advice}", pod.name)),
+            None => Problem::quoting(Kind::PodStuck, format!("{}: {what}{quotation}. {remedy}", pod.name)).with_remedy(&remedy),
+        };
+        Some(self.unless_another_serves(problem.in_pods([&pod.name])))
     }
 
     /// Why it has fewer pods than it should.
-    fn not_created(&self) -> Option<String> {
+    fn missing_pod(&self) -> Option<Problem> {
+        if let Some(restore) = self.unfinished_restore() {
+            return Some(Problem::quoting(Kind::PodMissing, restore));
+        }
         let exchange = self.ledger().and_then(|ledger| ledger.state.open_exchange());
         if !self.lacks_pods() || exchange.is_some_and(|exchange| exchange.stage != ExchangeStage::Opening) {
             return None;
@@ -204,7 +228,11 @@ impl SetSummary {
         // Before that, the StatefulSet and the pod are named, which the rest does too.
         let refused =
             refused.map(|refused| refused.split_once(" failed error: ").map_or(refused.as_str(), |(_, why)| why).to_owned());
-        refused.or(waits_for)
+        let Some(why) = refused else { return waits_for.map(|why| Problem::quoting(Kind::PodMissing, why)) };
+        let remedy = "Remove the reason for that refusal, such as a quota. Kubernetes tries again by itself";
+        let problem =
+            Problem::quoting(Kind::PodMissing, format!("{why}. {remedy}")).with_facts("The API server refuses to create a pod");
+        Some(self.unless_another_serves(problem.with_remedy(remedy)))
     }
 
     /// The pods that are taken out of their Services.
@@ -271,8 +299,8 @@ impl SetSummary {
 const fn repairs(kind: &Kind) -> &'static [&'static str] {
     match kind {
         Kind::Shortage(_) => &["resize"],
-        Kind::KilledForMemory | Kind::CrashedOnFullVolume | Kind::PodStuck => &["resize", "recreate", "rejoin", "reinit"],
-        Kind::Finding(_) | Kind::HookFailed | Kind::PodShed => &["recreate", "reinit"],
+        Kind::KilledForMemory => &["resize", "recreate", "rejoin", "reinit"],
+        Kind::CrashedOnFullVolume | Kind::PodStuck | Kind::HookFailed | Kind::PodShed => &["recreate", "reinit"],
         _ => &[],
     }
 }

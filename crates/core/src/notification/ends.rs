@@ -11,7 +11,7 @@ use super::{Absence, Observed};
 use crate::problem::{Problem, State};
 
 /// An end waits this long for the other problems of its incident.
-const TOGETHER_WITHIN: SignedDuration = SignedDuration::from_mins(2);
+const TOGETHER_WITHIN: SignedDuration = SignedDuration::from_mins(3);
 /// The most problems that one line names.
 const MOST_NAMED: usize = 6;
 
@@ -106,7 +106,7 @@ fn heading(key: &Key, tracked: &Tracked, absence: &Absence) -> Report {
     const UNWATCHED: &str = "No longer watched";
     let (label, text) = match absence {
         Absence::Vanished => {
-            (UNWATCHED, "The StatefulSet is deleted or no longer guarded, so it is no longer watched. The problem may remain.")
+            (UNWATCHED, "The StatefulSet or its policy is gone, so it is no longer watched. The problem may remain.")
         }
         Absence::Forgotten => {
             (UNWATCHED, "The ledger that recorded it was deleted, so it is no longer watched. The problem may remain.")
@@ -114,10 +114,11 @@ fn heading(key: &Key, tracked: &Tracked, absence: &Absence) -> Report {
         Absence::ShutDown => {
             (UNWATCHED, "The database is shut down, so it is no longer watched. The problem may return at its start.")
         }
-        _ if tracked.stage == Stage::Due => ("Resolved", "It began and ended while no message could be delivered."),
         _ => ("Resolved", key.kind().end()),
     };
-    Report { label, id: key.id().to_owned(), text: text.to_owned(), ..Report::default() }
+    let undelivered = format!("It began at {}, and no message could be delivered. {text}", tracked.since);
+    let text = if tracked.stage == Stage::Due { undelivered } else { text.to_owned() };
+    Report { label, id: key.id().to_owned(), text, ..Report::default() }
 }
 
 fn closing_report(key: &Key, tracked: &Tracked, problem: &Problem) -> Report {

@@ -79,7 +79,7 @@ impl Health {
     #[must_use]
     pub fn findings(&self, installation: &str, now: Timestamp) -> Vec<Finding> {
         let delivery = self.delivery.as_ref().filter(|_| self.keeps_failing(now)).map(|Failing { since, why }| {
-            let message = format!("they have failed since {since:.0}, so the heartbeat has stopped: {why}");
+            let message = format!("notifications have failed since {since:.0}, so the heartbeat has stopped: {why}");
             Finding::error(
                 Self::DELIVERY,
                 format!("{installation}/guardian-controller"),

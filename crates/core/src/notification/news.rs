@@ -155,7 +155,7 @@ impl<'a> Known<'a> {
         let command = self.observed.command();
         lines.push(match shown.problems().find_map(|problem| problem.remedy.as_ref()) {
             Some(remedy) => format!("Next: {remedy} `{command}` has the details."),
-            None => format!("Next: Run `{command}` for the details and the remedy."),
+            None => format!("Next: Run `{command}` for the details."),
         });
         lines
     }

@@ -9,7 +9,7 @@ use super::message::Report;
 use super::observed::{Absence, Observed};
 use super::tracked::{AllTracked, Effect, Key, Stage, Tracked, level};
 use super::{ends, news};
-use crate::problem::{AFTER_WAIT, Kind, Problem, Severity};
+use crate::problem::{AFTER_WAIT, Kind, Problem, Severity, State};
 
 /// The annotations of an object can have 256 KiB. Further problems wait for their turn, and the less urgent ones leave room for the others.
 const MOST_BYTES: usize = 250_000;
@@ -101,7 +101,7 @@ impl Outbox {
         let mut listed = BTreeSet::new();
         for (name, observed) in by_name {
             self.adopt_released(name, observed.problems(), now);
-            for problem in observed.problems() {
+            for problem in observed.problems().iter().filter(|problem| problem.state != State::NotObserved) {
                 for key in Key::all(name, problem) {
                     if !self.0.contains_key(&key) && bytes + key.stored_bytes() <= room_for(problem) {
                         bytes += key.stored_bytes();

@@ -13,8 +13,8 @@ use crate::problem::{Kind, Problem, Severity};
 const ABSENT_FOR: SignedDuration = SignedDuration::from_secs(45);
 /// A restart frees the memory, so it takes longer to see whether the cause is gone.
 const MEMORY_ABSENT_FOR: SignedDuration = SignedDuration::from_mins(15);
-/// Each pod on the disk of a node is measured within this time.
-const ALL_PODS_MEASURED: SignedDuration = SignedDuration::from_secs(75);
+/// A volume with little room fills and empties as the server recycles its log.
+const FULL_ABSENT_FOR: SignedDuration = SignedDuration::from_mins(3);
 /// The most bytes that a [`Tracked`] takes in JSON.
 const TRACKED_BYTES: usize = 215;
 
@@ -128,9 +128,7 @@ impl Tracked {
         if let Some(cause) = &problem.cause {
             self.cause = Some(cause.name().to_owned());
         }
-        let is_warning_about_node = problem.subject.node.is_some() && problem.severity == Severity::Warning;
-        let patience = if is_warning_about_node { Some(ALL_PODS_MEASURED) } else { problem.kind.patience() };
-        let has_lasted = patience.is_some_and(|patience| now.duration_since(self.since) >= patience);
+        let has_lasted = problem.patience().is_some_and(|patience| now.duration_since(self.since) >= patience);
         if self.stage == Stage::Seen && problem.is_open() && has_lasted {
             self.stage = Stage::Due;
         }
@@ -152,6 +150,9 @@ impl Tracked {
 
 /// How long a problem has to be absent before it is over.
 pub(super) fn absent_for(kind: &Kind, absence: &Absence) -> SignedDuration {
-    let is_about_memory = matches!(kind, Kind::KilledForMemory | Kind::Shortage(Shortage::Memory));
-    if is_about_memory && *absence == Absence::Ended { MEMORY_ABSENT_FOR } else { ABSENT_FOR }
+    match (kind, absence) {
+        (Kind::Shortage(Shortage::Memory), Absence::Ended) => MEMORY_ABSENT_FOR,
+        (Kind::Shortage(Shortage::VolumeFull), Absence::Ended) => FULL_ABSENT_FOR,
+        _ => ABSENT_FOR,
+    }
 }

@@ -31,7 +31,7 @@ fn possible_causes(effect: &Kind) -> Vec<Kind> {
         Kind::CrashedOnFullVolume | Kind::ReserveUnattended => named(&[FULL]),
         Kind::Shortage(Shortage::Memory) => vec![Kind::KilledForMemory],
         Kind::PodStuck => crashes(),
-        Kind::PodMissing | Kind::HookFailed | Kind::Hold(Hold::PodPending) => vec![Kind::PodStuck],
+        Kind::PodMissing | Kind::HookFailed | Kind::Hold(Hold::PodPending | Hold::RoleUnknown) => vec![Kind::PodStuck],
         Kind::Hold(Hold::HookFailed) => vec![Kind::HookFailed],
         Kind::Hold(Hold::NoWrites) => {
             let outages = vec![Kind::Failover, Kind::Hold(Hold::NoFailover), Kind::PodStuck, Kind::RoleVacant];

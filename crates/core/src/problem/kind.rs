@@ -127,6 +127,11 @@ impl Kind {
         }
     }
 
+    /// Whether it comes from the checks of a policy. The ledger keeps their last results when they no longer run.
+    pub(crate) const fn is_measurement(&self) -> bool {
+        matches!(self, Self::Shortage(_) | Self::Finding(_) | Self::CheckFails)
+    }
+
     pub(super) fn severity(&self) -> Severity {
         match self {
             Self::DataInDoubt
@@ -168,9 +173,8 @@ impl Kind {
     pub(super) fn impact(&self) -> Option<&'static str> {
         Some(match self {
             Self::Finding(rule) => rules::find(rule)?.impact,
-            Self::Hold(Hold::NoWrites | Hold::NoFailover | Hold::RoleMissing)
-            | Self::Shortage(Shortage::VolumeFull)
-            | Self::RoleVacant => NO_WRITES,
+            Self::Shortage(Shortage::VolumeFull) => "Writes fail or wait as soon as they need more space.",
+            Self::Hold(Hold::NoWrites | Hold::NoFailover | Hold::RoleMissing) | Self::RoleVacant => NO_WRITES,
             Self::Hold(Hold::RoleContested) => "Clients may write to two different servers.",
             Self::Hold(Hold::FailoverUnready) => "The application is not affected while the primary works.",
             Self::Hold(Hold::LoginFailed) | Self::CheckFails => "The application may work, but the guardian cannot tell.",
@@ -200,7 +204,8 @@ impl Kind {
     pub(crate) const fn end(&self) -> &'static str {
         match self {
             Self::Shortage(Shortage::Memory) => "The container has stayed below the threshold for 15 minutes.",
-            Self::Shortage(_) => "The volume has room again.",
+            Self::Shortage(Shortage::VolumeFull) => "The volume is no longer full.",
+            Self::Shortage(_) => "The use of the volume is below the threshold.",
             Self::KilledForMemory => "The pod is ready, and no further kill has been seen.",
             Self::Hold(Hold::NoWrites) => "The write check reports no failure any more.",
             Self::PodStuck | Self::CrashedOnFullVolume | Self::NoServerStarts => "The server runs, and is ready.",

@@ -1,10 +1,13 @@
 //! One problem.
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use serde::Serialize;
 
 use super::kind::Kind;
-use super::severity::Severity;
+use super::severity::{AFTER_RESTART, Severity};
+
+/// Each pod on the disk of a node is measured within this time.
+const ALL_PODS_MEASURED: SignedDuration = SignedDuration::from_secs(75);
 
 /// One thing that is wrong. Only `details` may have the output of a script or a line of a log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -102,6 +105,15 @@ impl Problem {
     #[must_use]
     pub fn with_remedy(self, remedy: &str) -> Self {
         Self { remedy: Some(sentence(remedy)), ..self }
+    }
+
+    /// How long it has to last before it is posted.
+    pub(crate) fn patience(&self) -> Option<SignedDuration> {
+        match (self.severity, &self.kind) {
+            (Severity::Warning, _) if self.subject.node.is_some() => Some(ALL_PODS_MEASURED),
+            (Severity::Critical, Kind::PodMissing | Kind::PodStuck) => Some(2 * AFTER_RESTART),
+            (_, kind) => kind.patience(),
+        }
     }
 
     /// Whether it is there.

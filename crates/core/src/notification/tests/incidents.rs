@@ -14,7 +14,9 @@ use crate::capacity::Shortage;
 use crate::known::{self, Namespace, PodSummary, Policies, SetSummary, StoredLedger};
 use crate::ledger::PodUse;
 use crate::names;
+use crate::notification::Observed;
 use crate::policy::Thresholds;
+use crate::problem::{Problem, Severity};
 
 const ROUND: SignedDuration = SignedDuration::from_secs(15);
 /// Stands for the output of a script, which no message may have.
@@ -27,6 +29,8 @@ struct Incident {
     ledger_created: Timestamp,
     records: Vec<Value>,
     pods: Vec<Value>,
+    pod_uid: &'static str,
+    has_policy: bool,
     now: Timestamp,
     chat: Chat,
     transcript: String,
@@ -44,6 +48,8 @@ impl Incident {
             ledger_created: Timestamp::UNIX_EPOCH,
             records: Vec::new(),
             pods: vec![Value::Null; 2],
+            pod_uid: "first",
+            has_policy: true,
             now: "2027-01-04T03:00:00Z".parse().unwrap(),
             chat: Chat::new(),
             transcript: String::new(),
@@ -58,7 +64,7 @@ impl Incident {
         json_patch::merge(&mut status, container);
         let ready = json!({"type": "Ready", "status": if is_ready { "True" } else { "False" }});
         self.pods[ordinal] = json!({
-            "metadata": {"name": format!("db-{ordinal}"), "labels": {(names::ROLE): role}, "ownerReferences": [{"uid": "s", "controller": true}]},
+            "metadata": {"name": format!("db-{ordinal}"), "uid": self.pod_uid, "labels": {(names::ROLE): role}, "ownerReferences": [{"uid": "s", "controller": true}]},
             "status": {"phase": "Running", "conditions": [ready], "containerStatuses": [status]},
         });
     }
@@ -72,8 +78,8 @@ impl Incident {
         self.ledger(&json!({"holds": Vec::from_iter(hold)}));
     }
 
-    fn record(&mut self, hook: &str, pod: &str) {
-        let record = json!({"at": self.now, "hook": hook, "reason": "Crash", "verdict": "Succeeded", "pod": pod, "podUid": "", "message": PRINTED});
+    fn record(&mut self, hook: &str, reason: &str, pod: &str) {
+        let record = json!({"at": self.now, "hook": hook, "reason": reason, "verdict": "Succeeded", "pod": pod, "podUid": "first", "message": PRINTED});
         self.records.push(record);
     }
 
@@ -95,6 +101,7 @@ impl Incident {
         let object = StatefulSet::from_json(self.set.clone());
         let mut guard = known::guard(&object, &namespace, &policies, None);
         Arc::make_mut(&mut guard).state = crate::guard_status::State::Guarded;
+        Arc::make_mut(&mut guard).policy.take_if(|_| !self.has_policy);
         let history: Vec<String> = self.records.iter().map(Value::to_string).collect();
         let data = BTreeMap::from([("state".to_owned(), self.state.to_string()), ("history".to_owned(), history.join("\n"))]);
         let ledger = StoredLedger::read(&ConfigMap { data: Some(data), ..ConfigMap::default() }).unwrap();
@@ -107,7 +114,8 @@ impl Incident {
         let summary = self.summary();
         let until = self.now + SignedDuration::from_secs(seconds);
         while self.now < until {
-            for message in self.chat.round(&[&summary.observe(self.now).unwrap()], self.now) {
+            let observation = summary.observe(self.now);
+            for message in self.chat.round(&Vec::from_iter(observation.as_ref().map(|it| it as &dyn Observed)), self.now) {
                 assert!(!serde_json::to_string(&message).unwrap().contains(PRINTED), "{message:?}");
                 let ids =
                     message.problems.iter().map(|change| format!("{} {}", if change.has_ended { '-' } else { '+' }, change.id));
@@ -158,12 +166,13 @@ fn repeated_kills_for_memory() {
         incident.wait(30);
         let killed = json!({"terminated": {"exitCode": 137, "reason": "OOMKilled", "finishedAt": incident.now}});
         incident.pod(0, "primary", true, &json!({"restartCount": restarts, "lastState": killed}));
-        incident.record("rejoin", "db-0");
+        incident.record("rejoin", "OOMKilled", "db-0");
         incident.measure(&memory(100));
         incident.wait(90);
     }
     incident.wait(300);
     // The owner raises the limit, and the pod is replaced.
+    incident.pod_uid = "second";
     incident.pod(0, "primary", false, &json!({}));
     incident.wait(120);
     incident.pod(0, "primary", true, &json!({}));
@@ -196,7 +205,7 @@ fn a_failover() {
     incident.ledger(&json!({"outage": {"failover": failover}}));
     incident.wait(15);
     incident.ledger(&json!({"outage": null}));
-    incident.record("failover", "db-1");
+    incident.record("failover", "Failover", "db-1");
     incident.pod(0, "replica", false, &json!({}));
     incident.pod(1, "primary", true, &json!({}));
     incident.hold(None);
@@ -248,6 +257,30 @@ fn a_failed_restore_after_a_loss_is_posted_and_a_new_ledger_resolves_neither() {
         transcript.contains("half loaded") && transcript.contains("was deleted") && !transcript.contains("esolved"),
         "{transcript}"
     );
+}
+
+#[test]
+fn the_last_measurements_are_no_problems_without_a_policy() {
+    let mut incident = Incident::new();
+    incident.measure(&volume(90, &Value::Null));
+    incident.ledger(&finding("connections-running-out"));
+    incident.wait(120);
+    incident.has_policy = false;
+    incident.wait(120);
+    assert!(!incident.summary().problems(incident.now).iter().any(Problem::is_open));
+    assert_eq!(incident.transcript.matches("No longer watched").count(), 2, "{}", incident.transcript);
+}
+
+#[test]
+fn a_pod_that_is_refused_is_an_outage_if_no_other_one_is_ready() {
+    for (existing, expected) in [(1, Severity::Warning), (0, Severity::Critical)] {
+        let mut incident = Incident::new();
+        incident.pods.truncate(existing);
+        incident.set["status"]["replicas"] = json!(existing);
+        let mut summary = incident.summary();
+        summary.refused = Some("exceeded quota".to_owned());
+        assert_eq!(summary.problems(incident.now)[0].severity, expected);
+    }
 }
 
 #[test]
