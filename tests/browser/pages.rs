@@ -78,12 +78,13 @@ fn the_keyboard_reaches_everything_and_the_focus_can_be_seen() {
     browser.press(ENTER, 1);
     assert_eq!(browser.value("document.activeElement.id"), "main");
     let mut reached = Vec::new();
-    for _ in 0..6 {
+    for _ in 0..8 {
         browser.press(TAB, 1);
         assert_eq!(browser.value(seen), true);
         reached.push(browser.value(focused).as_str().unwrap_or_default().to_owned());
     }
-    assert_eq!(reached, ["etcd", "kafka", "mail", "orders-postgres", "redis", "search"]);
+    // The links of the problems come before those of the table.
+    assert_eq!(reached, ["redis", "search", "etcd", "kafka", "mail", "orders-postgres", "redis", "search"]);
     let nameless = "[...document.querySelectorAll('svg')].filter((svg) => !svg.closest('[aria-hidden=true]') && !svg.closest('[aria-label]')).length";
     browser.go(&format!("{}sets/shop/redis", dashboard.address));
     assert_eq!(browser.value(nameless), 0, "each drawing has a text in its place, or is none");
@@ -214,7 +215,7 @@ fn pictures() {
     }
     let (redis, galera) = ("sets/shop/redis", "sets/shop/galera");
     for (scheme, page, height) in
-        [("light", "", 640), ("dark", redis, 1330), ("light", redis, 1330), ("dark", "", 640), ("dark", galera, 530)]
+        [("light", "", 720), ("dark", redis, 1330), ("light", redis, 1330), ("dark", "", 720), ("dark", galera, 530)]
     {
         let size = json!({"width": 1200, "height": height, "deviceScaleFactor": 1, "mobile": false});
         browser.tools("Emulation.setDeviceMetricsOverride", &size);

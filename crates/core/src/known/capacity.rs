@@ -160,7 +160,7 @@ impl SetSummary {
     pub(super) fn kills_of_replaced_pods(&self, now: Timestamp) -> Vec<Problem> {
         let records = self.ledger().filter(|_| !self.is_scaled_to_zero()).into_iter().flat_map(|ledger| &ledger.records);
         let kills = records
-            .filter(|record| record.reason == Start::OomKilled.as_str() && now.duration_since(record.at) < KILL_OUTLASTS_POD_FOR);
+            .filter(|record| record.reason == Start::OOMKilled.as_str() && now.duration_since(record.at) < KILL_OUTLASTS_POD_FOR);
         let of_replaced = kills.filter(|record| self.pods.iter().all(|pod| pod.uid != record.pod_uid || pod.stopping));
         let last_kills: BTreeMap<&str, Timestamp> = of_replaced.map(|record| (record.pod.as_str(), record.at)).collect();
         let problem = |(pod, at): (&str, Timestamp)| {

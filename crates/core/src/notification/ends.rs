@@ -6,7 +6,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::format::Change;
 use super::message::Report;
-use super::tracked::{AllTracked, Effect, Key, Stage, Tracked, absent_for};
+use super::tracked::{AllTracked, Effect, Key, Stage, Tracked};
 use super::{Absence, Observed};
 use crate::problem::{Problem, State};
 
@@ -60,7 +60,7 @@ pub(super) fn due(
 impl Incident<'_> {
     fn is_due(&self, now: Timestamp) -> bool {
         let has_waited = |(key, tracked, absence): &(&Key, &Tracked, &Absence)| {
-            tracked.absent.is_some_and(|absent| now.duration_since(absent) >= absent_for(&key.kind(), absence) + TOGETHER_WITHIN)
+            tracked.absent.is_some_and(|absent| now.duration_since(absent) >= tracked.absent_for(key, absence) + TOGETHER_WITHIN)
         };
         self.closing.is_some() || self.open.is_empty() || self.ended.iter().any(has_waited)
     }

@@ -144,15 +144,15 @@ impl Tracked {
             return false;
         }
         let absent = *self.absent.get_or_insert(now);
-        now.duration_since(absent) >= absent_for(&key.kind(), absence)
+        now.duration_since(absent) >= self.absent_for(key, absence)
     }
-}
 
-/// How long a problem has to be absent before it is over.
-pub(super) fn absent_for(kind: &Kind, absence: &Absence) -> SignedDuration {
-    match (kind, absence) {
-        (Kind::Shortage(Shortage::Memory), Absence::Ended) => MEMORY_ABSENT_FOR,
-        (Kind::Shortage(Shortage::VolumeFull), Absence::Ended) => FULL_ABSENT_FOR,
-        _ => ABSENT_FOR,
+    /// How long it has to be absent before it is over. A warning about memory that a kill has followed has waited with that kill.
+    pub(super) fn absent_for(&self, key: &Key, absence: &Absence) -> SignedDuration {
+        match (key.kind(), absence) {
+            (Kind::Shortage(Shortage::Memory), Absence::Ended) if self.cause.is_none() => MEMORY_ABSENT_FOR,
+            (Kind::Shortage(Shortage::VolumeFull), Absence::Ended) => FULL_ABSENT_FOR,
+            _ => ABSENT_FOR,
+        }
     }
 }

@@ -203,7 +203,7 @@ impl Kind {
     /// What the guardian has seen when a problem ends.
     pub(crate) const fn end(&self) -> &'static str {
         match self {
-            Self::Shortage(Shortage::Memory) => "The container has stayed below the threshold for 15 minutes.",
+            Self::Shortage(Shortage::Memory) => "The use of memory has stayed below the threshold.",
             Self::Shortage(Shortage::VolumeFull) => "The volume is no longer full.",
             Self::Shortage(_) => "The use of the volume is below the threshold.",
             Self::KilledForMemory => "The pod is ready, and no further kill has been seen.",

@@ -64,7 +64,7 @@ impl Incident {
         json_patch::merge(&mut status, container);
         let ready = json!({"type": "Ready", "status": if is_ready { "True" } else { "False" }});
         self.pods[ordinal] = json!({
-            "metadata": {"name": format!("db-{ordinal}"), "uid": self.pod_uid, "labels": {(names::ROLE): role}, "ownerReferences": [{"uid": "s", "controller": true}]},
+            "metadata": {"name": format!("db-{ordinal}"), "uid": format!("{}-{ordinal}", self.pod_uid), "labels": {(names::ROLE): role}, "ownerReferences": [{"uid": "s", "controller": true}]},
             "status": {"phase": "Running", "conditions": [ready], "containerStatuses": [status]},
         });
     }
@@ -79,7 +79,7 @@ impl Incident {
     }
 
     fn record(&mut self, hook: &str, reason: &str, pod: &str) {
-        let record = json!({"at": self.now, "hook": hook, "reason": reason, "verdict": "Succeeded", "pod": pod, "podUid": "first", "message": PRINTED});
+        let record = json!({"at": self.now, "hook": hook, "reason": reason, "verdict": "Succeeded", "pod": pod, "podUid": "first-0", "message": PRINTED});
         self.records.push(record);
     }
 
