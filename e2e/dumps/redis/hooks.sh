@@ -207,7 +207,7 @@ notices_a_rejected_password() {
   prints 'ok: Clients can log in as default' preflight login
   in_pod login sh -c 'echo new-secret > /tmp/mounted'
   prints 'version: .*error: [^[]*in the file /tmp/mounted[^[]*\[password-rejected\].memory: 0$' inspect login REDIS_PASSWORD_FILE=/tmp/mounted
-  prints '^error: [^[]*REDIS_PASSWORD[^[]*\[password-rejected\]$' inspect login REDIS_PASSWORD=new-secret
+  prints '^error: [^[]*REDIS_PASSWORD[^[]*\[password-rejected\].partial: no login$' inspect login REDIS_PASSWORD=new-secret
   prints 'Secret may have changed' preflight login REDIS_PASSWORD=new-secret
   prints '^$' identity login REDIS_PASSWORD=new-secret
   run login acl setuser shop on '>new-secret' +get
