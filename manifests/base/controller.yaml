@@ -90,7 +90,7 @@ spec:
             cpu: 100m
             memory: 32Mi
           limits:
-            memory: 128Mi
+            memory: 256Mi
         securityContext:
           allowPrivilegeEscalation: false
           readOnlyRootFilesystem: true

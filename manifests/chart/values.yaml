@@ -23,7 +23,7 @@ controller:
   replicas: 2
   resources:
     requests: {cpu: 100m, memory: 32Mi}
-    limits: {memory: 128Mi}
+    limits: {memory: 256Mi}
 # Creates and renews the webhook's certificate.
 certs:
   resources:

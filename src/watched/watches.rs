@@ -32,7 +32,7 @@ use super::kept::Kept;
 use super::scope::{Key, Reader, Scope};
 
 /// The objects of one page of a list are in memory together, as trees of JSON.
-const PAGE: u32 = 100;
+const PAGE: u32 = 25;
 /// Timeout of a watch in seconds, after which it is renewed. A dead connection is noticed after this time at the latest.
 /// Load balancers close an idle connection after 30 s.
 const WATCH_TIMEOUT: u32 = 25;

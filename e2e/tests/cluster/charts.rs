@@ -108,6 +108,9 @@ async fn a_service_for_the_first_pod_follows_the_primary_until_the_guardian_is_d
             let command = ["redis-cli", "-e", "-h", "cache-write", "sadd", "orders", order];
             eventually("the Service accepts a write", async || ns.kubectl.exec("cache-2", &command).await).await
         };
+        // A change of the role closes the connections of clients, which then connect again.
+        let ask_first =
+            async |command: &[&str]| eventually("it answers", async || ns.kubectl.exec("cache-0", command).await).await;
         ns.kubectl.with_input(&["apply", "-f", "-"], &policy).await?.ok()?;
         apply().await?;
         ns.settled("cache").await?;
@@ -125,12 +128,12 @@ async fn a_service_for_the_first_pod_follows_the_primary_until_the_guardian_is_d
 
         let disable = ["disable", &ns.name, "--installation", &installation()];
         guardian(&[disable.as_slice(), &["--dry-run"]].concat()).await?.ok()?;
-        assert!(ns.kubectl.exec("cache-0", &["redis-cli", "role"]).await?.starts_with("slave"));
+        assert!(ask_first(&["redis-cli", "role"]).await?.starts_with("slave"));
         guardian(&disable).await?.ok()?;
         assert_eq!(selector().await?, json!({"app": "cache", names::POD_NAME: "cache-0"}));
         write("2").await?;
-        assert!(ns.kubectl.exec("cache-0", &["redis-cli", "role"]).await?.starts_with("master"));
-        assert_eq!(ns.kubectl.exec("cache-0", &["redis-cli", "scard", "orders"]).await?.trim(), "2");
+        assert!(ask_first(&["redis-cli", "role"]).await?.starts_with("master"));
+        assert_eq!(ask_first(&["redis-cli", "scard", "orders"]).await?.trim(), "2");
         Ok(())
     })
     .await
