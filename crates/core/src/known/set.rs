@@ -105,11 +105,13 @@ impl SetSummary {
     pub fn of(
         namespace: &Namespace,
         set: &StatefulSet,
-        guard: Arc<GuardStatus>,
+        mut guard: Arc<GuardStatus>,
         policies: &Policies,
         pods: &BTreeMap<String, Vec<Arc<PodSummary>>>,
         ledger: Option<Arc<Result<StoredLedger, String>>>,
     ) -> Self {
+        // The rewritten object would take more memory than all the rest.
+        Arc::make_mut(&mut guard).after = StatefulSet::default();
         let policy = guard.policy.as_ref().map(|(policy, _)| policy);
         let wants_priority = policy.is_some_and(|policy| policies.has_default_priority(&namespace.name, policy));
         Self {
