@@ -21,6 +21,7 @@ import (
 // The unit of CPU times in /proc is 1/sysconf(_SC_CLK_TCK) seconds, which is 1/100 s on all platforms of Go.
 const ticksPerSecond = 100
 
+// dispatched matches the controller's requests.
 var dispatched = regexp.MustCompile(`(?m)^apiserver_flowcontrol_dispatched_requests_total\{.*flow_schema="fleet".*\} (\S+)$`)
 
 // process is the controller's process on this machine.
@@ -86,14 +87,14 @@ func (p process) use() (use, error) {
 	return use{cpu: time.Duration(ticks) * time.Second / ticksPerSecond, resident: kilobytes("VmRSS"), most: kilobytes("VmHWM")}, nil
 }
 
-// requests returns how many requests of the controller the API server has dispatched.
-func (f *fleet) requests(ctx context.Context) (float64, error) {
+// apiServerCount returns the sum of the API server's counters that match the pattern.
+func (f *fleet) apiServerCount(ctx context.Context, counters *regexp.Regexp) (float64, error) {
 	text, err := f.client.RESTClient().Get().AbsPath("/metrics").DoRaw(ctx)
 	if err != nil {
 		return 0, err
 	}
 	var sum float64
-	for _, found := range dispatched.FindAllSubmatch(text, -1) {
+	for _, found := range counters.FindAllSubmatch(text, -1) {
 		n, err := strconv.ParseFloat(string(found[1]), 64)
 		if err != nil {
 			return 0, err
@@ -108,7 +109,7 @@ func (f *fleet) measureIdle(ctx context.Context, controller process) error {
 	if err != nil {
 		return err
 	}
-	requests, err := f.requests(ctx)
+	requests, err := f.apiServerCount(ctx, dispatched)
 	if err != nil {
 		return err
 	}
@@ -122,7 +123,7 @@ func (f *fleet) measureIdle(ctx context.Context, controller process) error {
 	if err != nil {
 		return err
 	}
-	requestsAfter, err := f.requests(ctx)
+	requestsAfter, err := f.apiServerCount(ctx, dispatched)
 	if err != nil {
 		return err
 	}

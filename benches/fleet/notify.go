@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"regexp"
-	"strconv"
 	"strings"
 	"time"
 
@@ -18,6 +17,7 @@ import (
 
 const notifySecret = "fleet-notify"
 
+// listed matches the list requests of all clients for the kinds of objects that the notifications read.
 var listed = regexp.MustCompile(
 	`(?m)^apiserver_request_total\{.*resource="(?:statefulsets|pods|configmaps|services|namespaces|events|priorityclasses)".*verb="LIST".*\} (\S+)$`)
 
@@ -62,33 +62,16 @@ func (f *fleet) patchController(ctx context.Context, volumes, arguments, mounts 
 	return show(ctx, "kubectl", "-n", installation, "rollout", "status", "deployment", account, "--timeout=5m")
 }
 
-// lists returns how many list requests all clients have made for the kinds of objects that the notifications read.
-func (f *fleet) lists(ctx context.Context) (float64, error) {
-	text, err := f.client.RESTClient().Get().AbsPath("/metrics").DoRaw(ctx)
-	if err != nil {
-		return 0, err
-	}
-	var sum float64
-	for _, found := range listed.FindAllSubmatch(text, -1) {
-		count, err := strconv.ParseFloat(string(found[1]), 64)
-		if err != nil {
-			return 0, err
-		}
-		sum += count
-	}
-	return sum, nil
-}
-
 // measureNotifications counts the lists while nothing happens, and then reports kills for lack of memory, one after the other.
 func (f *fleet) measureNotifications(ctx context.Context, controller process, messages <-chan string) error {
-	before, err := f.lists(ctx)
+	before, err := f.apiServerCount(ctx, listed)
 	if err != nil {
 		return err
 	}
 	if err := f.measureIdle(ctx, controller); err != nil {
 		return err
 	}
-	after, err := f.lists(ctx)
+	after, err := f.apiServerCount(ctx, listed)
 	if err != nil {
 		return err
 	}

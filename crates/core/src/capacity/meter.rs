@@ -35,7 +35,7 @@ pub struct Meter {
 pub struct Metered {
     /// What the pod uses, as far as it has been read.
     pub used: PodUse,
-    /// The same volumes, with the forecasts that hold if they are on the node's own disk.
+    /// The pod's volumes, with the forecasts that hold if they are on the node's own disk.
     as_node_disks: BTreeMap<String, VolumeUse>,
     /// When a volume was first read.
     pub since: Option<Timestamp>,

@@ -17,7 +17,7 @@ use crate::problem::{Kind, Problem, Subject};
 
 /// How long a kill for lack of memory is reported after the container has started again.
 const KILL_IS_REPORTED_FOR: SignedDuration = SignedDuration::from_hours(1);
-/// The same after its pod has been replaced, which may have raised the limit.
+/// How long a kill is reported if its pod has been replaced. The new pod may have a higher limit.
 const KILL_OUTLASTS_POD_FOR: SignedDuration = SignedDuration::from_mins(15);
 const READ_ONLY: &str =
     "The guardian has released its reserve, and made the database read-only. Writes return by themselves when there is room.";

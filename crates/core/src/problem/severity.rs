@@ -5,9 +5,9 @@ use serde::Serialize;
 
 /// How long a problem has to last before it is posted, if a restart can cause it.
 pub const AFTER_RESTART: SignedDuration = SignedDuration::from_mins(1);
-/// The same if the guardian often mends it.
+/// How long a problem has to last before it is posted, if the guardian often mends it.
 pub const AFTER_REPAIR: SignedDuration = SignedDuration::from_mins(5);
-/// The same if it usually ends by itself.
+/// How long a problem has to last before it is posted, if it usually ends by itself.
 pub const AFTER_WAIT: SignedDuration = SignedDuration::from_mins(30);
 
 /// How urgent a problem is.
