@@ -14,7 +14,7 @@ use crate::plumbing::failure::Failure;
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   guardian install | kubectl apply -f -
-  guardian install --image registry.example.com/stateful-guardian:0.3.0 -n guardian > guardian.yaml")]
+  guardian install --image registry.example.com/stateful-guardian:0.4.0 -n guardian > guardian.yaml")]
 pub(super) struct Args {
     /// The guardian's image, as the nodes can pull it (default: the one that was published with this command)
     #[arg(long, value_parser = image)]
