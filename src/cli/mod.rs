@@ -178,6 +178,8 @@ impl Cli {
     /// Parses the command line. Exits after printing an error, the help, or the requested completions.
     #[must_use]
     pub fn from_command_line() -> Self {
+        // The completion of a command line already asks the cluster.
+        crate::plumbing::name_service::use_only_built_in_modules();
         let called = called();
         if called == completion::COMPLETER {
             let words: Vec<_> = std::env::args_os().skip(1).collect();

@@ -2,7 +2,7 @@
 //!
 //! | module | what |
 //! |---|---|
-//! | `connection`, `cluster` | the way to the API server, and requests to it |
+//! | `name_service`, `connection`, `cluster` | how host names are resolved, the way to the API server, and requests to it |
 //! | `set`, `ledger`, `settled` | one StatefulSet, its ledger, and whether Kubernetes and the guardian have finished with it |
 //! | `emptied`, `preflight` | whether a restart would empty a database, and the task that asks its pods |
 //! | `namespace`, `approve` | enable a namespace, and approve its policies |
@@ -32,6 +32,7 @@ pub(crate) mod in_force;
 pub(crate) mod isolation;
 pub(crate) mod ledger;
 pub(crate) mod manifests;
+pub(crate) mod name_service;
 pub(crate) mod namespace;
 pub(crate) mod new_claims;
 pub(crate) mod outage;
