@@ -46,6 +46,14 @@ monitoring:
 notifications:
   secret: ""                    # the name of a Secret in the guardian's namespace
 
+# For a cluster that denies traffic by default. The guardian's pods may then reach DNS, HTTPS, the API server and the agents of guarded pods.
+networkPolicies:
+  enabled: false
+  egressPorts: []               # further TCP ports, as for a chat or a proxy
+  # Admits only the API servers to the webhook: their address ranges, or [konnectivity]. The agents of Konnectivity, as on GKE and AKS, are
+  # always admitted. A missing range turns all refusals off, so run `guardian check` afterwards.
+  apiServers: []
+
 # For all pods of the guardian.
 priorityClassName: system-cluster-critical
 nodeSelector: {kubernetes.io/os: linux}

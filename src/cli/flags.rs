@@ -5,6 +5,7 @@ pub(super) mod cluster;
 pub(super) mod files;
 pub(super) mod job;
 pub(super) mod namespace;
+pub(super) mod network;
 pub(super) mod process;
 pub(super) mod schedule;
 pub(super) mod selection;

@@ -10,6 +10,7 @@ use guardian_core::quantity;
 
 use super::flags::image;
 use super::flags::job::{self, Pod, Secret};
+use super::flags::network::NetworkFlags;
 use super::flags::schedule::ScheduleFlags;
 use super::flags::target::Target;
 use super::output::confirm::confirm;
@@ -66,7 +67,7 @@ pub(super) struct Args {
 }
 
 #[derive(Debug, clap::Args)]
-#[command(next_help_heading = "Backups")]
+#[command(next_help_heading = "Backups", mut_arg("network_policies", |flag| flag.requires("backup_secret")))]
 struct BackupFlags {
     /// Also schedule daily backups with this Secret of restic's variables, and run the first backup and its proof
     #[arg(long, value_name = "NAMESPACE/NAME", value_parser = job::secret)]
@@ -76,11 +77,13 @@ struct BackupFlags {
     skip_isolation_test: bool,
     #[command(flatten)]
     pod: Pod,
+    #[command(flatten)]
+    network: NetworkFlags,
 }
 
 impl BackupFlags {
     fn daily(&self) -> Option<ScheduleFlags> {
-        Some(ScheduleFlags::daily(self.backup_secret.clone()?, self.pod.clone(), self.skip_isolation_test))
+        Some(ScheduleFlags::daily(self.backup_secret.clone()?, self.pod.clone(), self.network.clone(), self.skip_isolation_test))
     }
 }
 

@@ -1,6 +1,9 @@
 //! `guardian install`: prints the manifests of the guardian itself.
 
+use ipnet::IpNet;
+
 use super::flags::image;
+use super::flags::network::NetworkFlags;
 use super::flags::target::new_name;
 use super::output::print_manifests;
 use crate::ops::install;
@@ -14,6 +17,7 @@ use crate::plumbing::failure::Failure;
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   guardian install | kubectl apply -f -
+  guardian install --network-policies --api-servers konnectivity | kubectl apply -f -
   guardian install --image registry.example.com/stateful-guardian:0.4.0 -n guardian > guardian.yaml")]
 pub(super) struct Args {
     /// The guardian's image, as the nodes can pull it (default: the one that was published with this command)
@@ -25,6 +29,23 @@ pub(super) struct Args {
     /// Post problems to the `url` in this Secret of the guardian's namespace, and call its `heartbeat-url`
     #[arg(long, value_name = "NAME", value_parser = new_name)]
     notify_secret: Option<String>,
+    #[command(flatten)]
+    network: NetworkFlags,
+    /// Admit only the API servers to the webhook: their address ranges, or `konnectivity`. The agents of Konnectivity, as on GKE and AKS,
+    /// are always admitted. A missing range turns all refusals off, so run `guardian check` afterwards
+    #[arg(long, value_name = "CIDRS", value_delimiter = ',', value_parser = api_server, requires = "network_policies")]
+    api_servers: Option<Vec<String>>,
+}
+
+/// The word for a cluster whose API servers need no address range.
+const KONNECTIVITY: &str = "konnectivity";
+
+fn api_server(text: &str) -> Result<String, String> {
+    if text == KONNECTIVITY {
+        return Ok(text.to_owned());
+    }
+    let range = text.parse::<IpNet>().map_err(|_| format!("write an address range such as 10.0.0.0/28, or {KONNECTIVITY}"))?;
+    Ok(range.trunc().to_string())
 }
 
 pub(super) fn run(args: &Args, published: Option<&str>, connection: &Connection) -> Result<(), Failure> {
@@ -38,6 +59,11 @@ pub(super) fn run(args: &Args, published: Option<&str>, connection: &Connection)
     let mut manifests = install::manifests(image, namespace)?;
     if let Some(secret) = &args.notify_secret {
         install::add_notifications(&mut manifests, secret)?;
+    }
+    if let Some(ports) = args.network.egress_ports() {
+        let mut ranges = args.api_servers.clone();
+        ranges.iter_mut().for_each(|ranges| ranges.retain(|range| range != KONNECTIVITY));
+        manifests.extend(install::network_policies(namespace, &ports, ranges.as_deref())?);
     }
     print_manifests(&manifests)?;
     if *namespace != connection.installation {

@@ -1,6 +1,7 @@
 //! The manifests of an installation. They are the files of the kustomize base, which the Helm chart uses as well.
 
-use guardian_objects::{Deployment, Object};
+use guardian_core::network;
+use guardian_objects::{Deployment, NetworkPolicy, Object};
 use serde_json::{Value, json};
 
 use crate::plumbing::failure::Failure;
@@ -16,6 +17,7 @@ const FILES: [&str; 8] = [
     include_str!("../../manifests/base/ledgers.yaml"),
     include_str!("../../manifests/base/updates.yaml"),
 ];
+const NETWORK_POLICIES: &str = include_str!("../../manifests/components/network-policies/network-policies.yaml");
 /// The namespace and the image in these files.
 const NAMESPACE: &str = "stateful-guardian";
 const IMAGE: &str = concat!("stateful-guardian:", env!("CARGO_PKG_VERSION"));
@@ -48,6 +50,30 @@ pub(crate) fn manifests(image: &str, namespace: &str) -> Result<Vec<Object>, Fai
         }
     }
     Ok(objects)
+}
+
+/// The NetworkPolicies of an installation. With `api_servers`, the webhook admits only these address ranges and Konnectivity's agents.
+pub(crate) fn network_policies(
+    namespace: &str,
+    egress_ports: &[u16],
+    api_servers: Option<&[String]>,
+) -> Result<Vec<Object>, Failure> {
+    let mut policies = Vec::new();
+    for json in serde_saphyr::from_multiple::<Value>(NETWORK_POLICIES)? {
+        let mut policy = NetworkPolicy::from_json(json);
+        policy.namespace_mut().set(namespace);
+        if policy.name() == "guardian" {
+            let rules = Vec::from_iter(policy.egress_rules().iter().cloned().chain(network::to_ports(egress_ports)));
+            policy.egress_rules_mut().set(rules);
+        }
+        if let Some(ranges) = api_servers.filter(|_| policy.name() == "guardian-webhook") {
+            let ports = policy.ingress_rules().first().and_then(|rule| rule.get("ports"));
+            let rule = json!({"from": network::api_servers(ranges), "ports": ports});
+            policy.ingress_rules_mut().set([rule]);
+        }
+        policies.push(policy.into());
+    }
+    Ok(policies)
 }
 
 /// Mounts the Secret with the addresses for notifications. The controller also starts without it.

@@ -15,6 +15,7 @@
 //! | `exchange` | migrations and restores that replace the data of a running database |
 //! | `stop`, `role`, `metric`, `probe` | why pods stop, which role each has, and what commands in them measure |
 //! | `capacity`, `priority` | whether disk space or memory is running out, and the PriorityClass of guarded databases |
+//! | `network` | the rules of NetworkPolicies that the guardian's pods and Jobs need |
 //! | `persistence` | whether data outlives its pod |
 //! | `known`, `problem` | what `status`, the dashboard and the chat show of a StatefulSet, and the list of its problems |
 //! | `notification` | when the controller posts a problem, and in which words and format |
@@ -50,6 +51,7 @@ pub mod ledger;
 pub mod lifecycle;
 pub mod lint;
 pub mod metric;
+pub mod network;
 pub mod notification;
 pub mod pending;
 pub mod persistence;

@@ -111,6 +111,10 @@ pub const RESTORING: &str = "stateful-guardian.io/restoring";
 pub const PARKED: &str = "stateful-guardian.io/parked";
 /// The label of the objects that an exchange of the data creates. Its value is the ID of that exchange.
 pub const EXCHANGE: &str = "stateful-guardian.io/exchange";
+/// The label of the pods of backup Jobs, by which a NetworkPolicy selects them. It names the Secret of their repository.
+pub const JOB_FOR: &str = "stateful-guardian.io/job-for";
+/// The annotation of a CronJob whose schedule has a NetworkPolicy. It lists the further ports that the user has allowed.
+pub const EGRESS_PORTS: &str = "stateful-guardian.io/egress-ports";
 /// VolumeSnapshot label: the task that has requested it, or `before.update`. The guardian deletes only VolumeSnapshots that have this label.
 pub const SNAPSHOT_SERIES: &str = "stateful-guardian.io/snapshot-series";
 /// VolumeSnapshot annotation: its snapshot has succeeded, and had this number of VolumeSnapshots.

@@ -27,7 +27,9 @@ models! {
     /// A NetworkPolicy.
     NetworkPolicy like networking::NetworkPolicy {
         pod_selector: &LabelSelector = "/spec/podSelector";
-        egress_rules: &[Value] = "/spec/egress";
+        types: Vec<&str> = "/spec/policyTypes";
+        egress_rules, egress_rules_mut: &[Value] = "/spec/egress";
+        ingress_rules, ingress_rules_mut: &[Value] = "/spec/ingress";
     }
 }
 

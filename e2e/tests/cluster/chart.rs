@@ -64,6 +64,7 @@ patches:
     - {op: add, path: /spec/template/spec/containers/0/volumeMounts, value: [{name: notifications, mountPath: /notifications, readOnly: true}]}
     - {op: add, path: /spec/template/spec/volumes, value: [{name: notifications, secret: {secretName: notify, optional: true}}]}",
     ),
+    ("{networkPolicies: {enabled: true}}", "resources: [../../base]\ncomponents: [../../components/network-policies]"),
     ("{webhook: {hostNetwork: {enabled: true}}}", "resources: [../../base]\ncomponents: [../../components/host-network]"),
     (
         "{webhook: {replicas: 3}, controller: {replicas: 1, resources: {limits: {memory: 1Gi}}}}",
@@ -191,4 +192,29 @@ fn objects(text: &str) -> Outcome<Objects> {
     let all: Vec<Value> = serde_saphyr::from_multiple(text).map_err(|error| Failure::Unexpected(error.to_string()))?;
     let key = |object: &Value| [&object["kind"], &object["metadata"]["name"]].map(|v| v.as_str().unwrap_or_default().to_owned());
     Ok(all.into_iter().map(|object| (key(&object).into(), object)).collect())
+}
+
+#[tokio::test]
+async fn the_chart_and_install_print_the_same_network_policies() -> Outcome {
+    let cases = [
+        ("", json!({"enabled": true})),
+        ("--api-servers konnectivity", json!({"enabled": true, "apiServers": ["konnectivity"]})),
+        (
+            "--egress-ports 3128,8065 --api-servers 10.0.0.0/28,fd00::/64",
+            json!({"enabled": true, "egressPorts": [3128, 8065], "apiServers": ["10.0.0.0/28", "fd00::/64"]}),
+        ),
+    ];
+    for (flags, values) in cases {
+        let line = format!("install --image any -n own --network-policies {flags}");
+        let printed = guardian_e2e::guardian(&Vec::from_iter(line.split_whitespace())).await?.ok()?.stdout;
+        let mut printed: Vec<Value> = serde_saphyr::from_multiple(&printed).expect("manifests");
+        printed.retain(|object| object["kind"] == "NetworkPolicy");
+        assert_eq!(printed.len(), 3);
+        let templated = templated("own", &json!({"networkPolicies": values})).await?;
+        for policy in printed {
+            let name = policy["metadata"]["name"].as_str().expect("a name").to_owned();
+            assert_eq!(templated.get(&("NetworkPolicy".to_owned(), name)), Some(&policy), "{flags}");
+        }
+    }
+    Ok(())
 }

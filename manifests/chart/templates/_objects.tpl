@@ -52,6 +52,8 @@ has made a moment before.
 {{- $labels = merge $labels $values.monitoring.labels }}
 {{- else if eq $kind "Deployment" }}
 {{- include "guardian.changeDeployment" . }}
+{{- else if eq $kind "NetworkPolicy" }}
+{{- include "guardian.changeNetworkPolicy" (list $object $values.networkPolicies) }}
 {{- else if eq $kind "Namespace" }}
 {{- $_ := set $metadata "name" $root.Release.Namespace }}
 {{- $_ := set $metadata.labels "pod-security.kubernetes.io/enforce" (include "guardian.podSecurity" $root) }}
@@ -112,6 +114,29 @@ has made a moment before.
 {{- $_ := set $pod.metadata "labels" (merge $pod.metadata.labels $values.podLabels) }}
 {{- with merge ($pod.metadata.annotations | default dict) $values.podAnnotations }}
 {{- $_ := set $pod.metadata "annotations" . }}
+{{- end }}
+{{- end }}
+
+{{- /* As the flags --egress-ports and --api-servers of `guardian install` do. */}}
+{{- define "guardian.changeNetworkPolicy" }}
+{{- $object := index . 0 }}
+{{- $own := index . 1 }}
+{{- if and (eq $object.metadata.name "guardian") $own.egressPorts }}
+{{- $ports := list }}
+{{- range $own.egressPorts }}
+{{- $ports = append $ports (dict "port" (int .) "protocol" "TCP") }}
+{{- end }}
+{{- $_ := set $object.spec "egress" (append $object.spec.egress (dict "ports" $ports)) }}
+{{- else if and (eq $object.metadata.name "guardian-webhook") $own.apiServers }}
+{{- $system := dict "matchLabels" (dict "kubernetes.io/metadata.name" "kube-system") }}
+{{- $peers := list }}
+{{- range list "k8s-app" "app" }}
+{{- $peers = append $peers (dict "namespaceSelector" $system "podSelector" (dict "matchLabels" (dict . "konnectivity-agent"))) }}
+{{- end }}
+{{- range without $own.apiServers "konnectivity" }}
+{{- $peers = append $peers (dict "ipBlock" (dict "cidr" .)) }}
+{{- end }}
+{{- $_ := set (first $object.spec.ingress) "from" $peers }}
 {{- end }}
 {{- end }}
 

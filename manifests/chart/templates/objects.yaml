@@ -15,6 +15,9 @@ values change, so the two installations cannot differ by accident.
 {{- if .Values.monitoring.agents }}
 {{- $files = append $files "components/agent-monitor/agent-monitor.yaml" }}
 {{- end }}
+{{- if (.Values.networkPolicies).enabled }}
+{{- $files = append $files "components/network-policies/network-policies.yaml" }}
+{{- end }}
 {{- range $files }}
 {{- range include "guardian.text" (list $ .) | splitList "\n---\n" }}
 {{- $object := fromYaml . }}

@@ -30,6 +30,13 @@ pub(in crate::cli) struct Pod {
     /// The CPU limit of the Job
     #[arg(long, value_name = "QUANTITY", value_parser = cpu, default_value = "1")]
     cpu: u64,
+    /// The disk space that the Job requests for restic's cache, or 0 for none (default: 1Gi, unless a LimitRange sets it)
+    #[arg(long, value_name = "QUANTITY", value_parser = storage)]
+    ephemeral_storage: Option<u64>,
+}
+
+fn storage(text: &str) -> Result<u64, String> {
+    quantity::parse(text, Resource::Memory).ok_or_else(|| "write a size such as 2Gi, or 0".to_owned())
 }
 
 fn memory(text: &str) -> Result<u64, String> {
@@ -46,8 +53,12 @@ impl Pod {
         Limits { cpu: self.cpu, memory: self.memory }
     }
 
-    pub(in crate::cli) fn restic(&self, (_, secret): &Secret) -> Restic {
-        Restic { image: self.restic_image.clone(), secret: secret.clone() }
+    pub(in crate::cli) async fn restic(&self, cluster: &Cluster, (namespace, secret): &Secret) -> Restic {
+        let storage = match self.ephemeral_storage {
+            Some(bytes) => bytes,
+            None => remote::default_storage(cluster, namespace).await,
+        };
+        Restic { image: self.restic_image.clone(), secret: secret.clone(), storage }
     }
 }
 
@@ -78,7 +89,7 @@ impl AsJob {
             namespace: secret.0.clone(),
             name: jobs::name(about, verb),
             image: cluster.image_or(self.image.as_deref()).await?,
-            restic: Some(self.pod.restic(secret)),
+            restic: Some(self.pod.restic(cluster, secret).await),
             limits: self.pod.limits(),
             arguments,
             switches: &[],

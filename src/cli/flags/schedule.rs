@@ -10,6 +10,7 @@ use guardian_core::policy;
 
 use super::backup::{Bounds, ClusterName, ProofFlags, RateLimit};
 use super::job::{self, Pod, Secret};
+use super::network::NetworkFlags;
 use super::target::{self, new_name};
 use crate::ops::backup::schedule::{self, Entry, Schedule};
 use crate::plumbing::failure::Failure;
@@ -64,12 +65,14 @@ pub(in crate::cli) struct ScheduleFlags {
     #[command(flatten)]
     pod: Pod,
     #[command(flatten)]
+    network: NetworkFlags,
+    #[command(flatten)]
     proof: ProofFlags,
 }
 
 impl ScheduleFlags {
     /// Daily backups and proofs, as `backup schedule` writes them by default.
-    pub(in crate::cli) fn daily(secret: Secret, pod: Pod, skip_isolation_test: bool) -> Self {
+    pub(in crate::cli) fn daily(secret: Secret, pod: Pod, network: NetworkFlags, skip_isolation_test: bool) -> Self {
         Self {
             secret: Some(secret),
             backup_at: None,
@@ -83,6 +86,7 @@ impl ScheduleFlags {
             bounds: Bounds::default(),
             cluster_name: ClusterName::default(),
             pod,
+            network,
             proof: ProofFlags::skipping_isolation_test(skip_isolation_test),
         }
     }
@@ -143,10 +147,15 @@ impl ScheduleFlags {
         let cluster_name = Vec::from_iter(self.cluster_name.of(&set.cluster).map(|name| format!("--cluster-name={name}")));
         let [backups, proofs] = times;
         let archive = self.proof.point_in_time.and(backups.as_deref()).map(|backups| self.archive(set, backups));
+        let restic = match &self.secret {
+            Some(secret) => Some(self.pod.restic(&set.cluster, secret).await),
+            None => None,
+        };
         Ok(Schedule {
             home: self.secret.as_ref().map_or(&set.namespace, |(namespace, _)| namespace).clone(),
             stem,
-            restic: self.secret.as_ref().map(|secret| self.pod.restic(secret)),
+            restic,
+            egress_ports: self.network.egress_ports(),
             limits: self.pod.limits(),
             time_zone: self.time_zone.clone(),
             backups: backups.map(|cron| entry(cron, "create", [cluster_name, self.rate_limit.flags()].concat())),
@@ -168,7 +177,7 @@ mod tests {
     #[test]
     fn the_flags_that_are_read_from_cron_jobs_are_accepted() {
         let cron_job = |cron: &str, words: &str| {
-            let restic = Some(Restic { image: "restic:1".to_owned(), secret: "restic".to_owned() });
+            let restic = Some(Restic { image: "restic:1".to_owned(), secret: "restic".to_owned(), storage: 3 << 30 });
             let arguments =
                 words.replace("SET", "db --namespace=shop --installation=own").split(' ').map(str::to_owned).collect();
             let worker = Worker {
@@ -180,7 +189,9 @@ mod tests {
                 arguments,
                 switches: if cron == "weekly" { &[WEEKLY] } else { &[] },
             };
-            guardian_objects::CronJob::from_json(serde_json::json!(worker.cron_job(cron, "Asia/Tokyo", 0, LOG_TIMEOUT)))
+            let mut manifest = serde_json::json!(worker.cron_job(cron, "Asia/Tokyo", 0, LOG_TIMEOUT));
+            manifest["metadata"]["annotations"][guardian_core::names::EGRESS_PORTS] = "9000,22".into();
+            guardian_objects::CronJob::from_json(manifest)
         };
         let all = [
             cron_job("1 2 * * *", "backup create SET --timeout=99s --expect-backups=x --cluster-name=east --rate-limit=2000000"),
@@ -199,6 +210,8 @@ mod tests {
         );
         assert_eq!((read.proof.point_in_time, read.proof.name, read.pod.limits()), (Some(30), None, Limits::SMALL));
         assert_eq!((read.daily_base_backups, read.rate_limit.flags().concat().as_str()), (true, "--rate-limit=2000000"));
+        assert_eq!(read.network.egress_ports(), Some(vec![9000, 22]));
+        assert!(rescheduling::flags(&all).contains(&"--ephemeral-storage=3Gi".to_owned()));
         let weekly = cron_job("weekly", "backup base SET --if-due=x");
         assert!(!rescheduling::flags(&[weekly]).concat().contains("base"));
         assert_eq!((read.secret, read.time_zone.as_str()), (job::secret("backups/restic").ok(), "Asia/Tokyo"));
@@ -208,7 +221,8 @@ mod tests {
     fn the_daily_schedule_is_that_of_the_flags_defaults() {
         let matches = ScheduleFlags::augment_args(clap::Command::new("")).get_matches_from(["", "--secret=backups/restic"]);
         let parsed = ScheduleFlags::from_arg_matches(&matches).unwrap();
-        let daily = ScheduleFlags::daily(job::secret("backups/restic").unwrap(), parsed.pod.clone(), false);
+        let daily =
+            ScheduleFlags::daily(job::secret("backups/restic").unwrap(), parsed.pod.clone(), NetworkFlags::default(), false);
         assert_eq!(format!("{daily:?}"), format!("{parsed:?}"));
     }
 }

@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use futures::{AsyncBufReadExt as _, StreamExt as _};
-use guardian_core::backup::jobs::{RESTIC, Worker};
+use guardian_core::backup::jobs::{self, RESTIC, Worker};
 use guardian_core::backup::rights::{Original, Rights};
-use guardian_objects::{ContainerStatus, Object, Pod, Refusal, metadata};
+use guardian_core::network;
+use guardian_objects::{ContainerStatus, LimitRange, NetworkPolicy, Object, Pod, Refusal, metadata};
 use k8s_openapi::api::batch::v1::{CronJob, Job, JobSpec};
 use k8s_openapi::api::core::v1::{self, PodSpec};
 use kube::ResourceExt as _;
@@ -41,6 +42,23 @@ pub(super) async fn warnings(cluster: &Cluster, worker: &Worker) -> Vec<String> 
     exposed.into_iter().chain(refusal(cluster, worker).await).collect()
 }
 
+/// The ephemeral storage that a pod with restic requests in this namespace, as far as the caller may read its LimitRanges.
+pub(crate) async fn default_storage(cluster: &Cluster, namespace: &str) -> u64 {
+    let ranges: Vec<LimitRange> = cluster.read_all("LimitRanges", namespace, &ListParams::default()).await.unwrap_or_default();
+    jobs::default_storage(&ranges)
+}
+
+/// Says which NetworkPolicy would keep the pod from connecting to anything, as far as the caller may find out.
+pub(super) async fn cut_off(cluster: &Cluster, worker: &Worker) -> Option<String> {
+    let home = &worker.namespace;
+    let policies: Vec<NetworkPolicy> = cluster.read_all("NetworkPolicies", home, &ListParams::default()).await.ok()?;
+    let denying = network::denies_egress(&policies, &worker.labels())?;
+    Some(format!(
+        "NetworkPolicy {home}/{denying} keeps the Jobs from reaching the API server and the bucket. Schedule the backups with \
+         --network-policies, and name the bucket's port in --egress-ports unless it is 443"
+    ))
+}
+
 /// Why a quota, a LimitRange or an admission policy refuses the pod, according to a dry run.
 async fn refusal(cluster: &Cluster, worker: &Worker) -> Option<String> {
     // Its own ServiceAccount does not exist yet.
@@ -52,7 +70,7 @@ async fn refusal(cluster: &Cluster, worker: &Worker) -> Option<String> {
     let error = call(format!("create the pod in {}", worker.namespace), pods.create(&dry_run, &pod)).await.err()?;
     let is_about_the_caller = Refusal::is_about_an_account(&error.to_string());
     (matches!(error.code(), Some(400 | 403 | 422)) && !is_about_the_caller)
-        .then(|| format!("{error}. --cpu and --memory set the pod's limits"))
+        .then(|| format!("{error}. --cpu and --memory set the pod's limits, and --ephemeral-storage its disk space"))
 }
 
 /// Creates the Job, passes on each line of its log, and deletes it with its permissions when it has ended.
@@ -62,6 +80,7 @@ pub(crate) async fn run(cluster: &Cluster, worker: &Worker, rights: &Rights, pri
     if let Some(refusal) = refusal(cluster, worker).await {
         return Err(refusal.into());
     }
+    cut_off(cluster, worker).await.iter().for_each(|warning| say!("Warning: {warning}"));
     let logs = format!("kubectl logs -n {namespace} -f job/{name}");
     if let Some(earlier) = cluster.find::<Job>(namespace, name).await? {
         if result(&earlier).is_none() {

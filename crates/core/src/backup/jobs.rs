@@ -2,16 +2,18 @@
 
 use std::time::Duration;
 
-use guardian_objects::metadata;
+use guardian_objects::{LimitRange, NetworkPolicy, Texts, entries, metadata};
 use k8s_openapi::api::batch::v1::{CronJob, CronJobSpec, Job, JobSpec, JobTemplateSpec};
 use k8s_openapi::api::core::v1::{
     Capabilities, Container, EmptyDirVolumeSource, EnvFromSource, EnvVar, PodSpec, PodTemplateSpec, ResourceRequirements,
     SeccompProfile, SecretEnvSource, SecurityContext, Volume, VolumeMount,
 };
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use serde_json::json;
 
 use crate::policy::Resource;
-use crate::{quantity, sha256};
+use crate::{names, network, quantity, sha256};
 
 /// The user of the guardian's image.
 const USER: i64 = 65532;
@@ -21,6 +23,11 @@ const PROGRAM: &str = "/tmp/guardian";
 pub const RESTIC: &str = "restic";
 /// The switch with which `backup base --if-due` makes weekly base backups.
 pub const WEEKLY: &str = "GUARDIAN_WEEKLY_BASE_BACKUPS";
+/// The resource that a container's `emptyDir` takes.
+pub(super) const EPHEMERAL_STORAGE: &str = "ephemeral-storage";
+/// Keeps Karpenter and the Cluster Autoscaler from evicting a Job in order to remove its node.
+const NO_CONSOLIDATION: [(&str, &str); 2] =
+    [("karpenter.sh/do-not-disrupt", "true"), ("cluster-autoscaler.kubernetes.io/safe-to-evict", "false")];
 
 /// The limits of a container. A namespace with a quota accepts no pod without them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -111,6 +118,16 @@ pub struct Restic {
     pub image: String,
     /// The Secret with its variables, in the pod's namespace.
     pub secret: String,
+    /// The bytes that the pod requests for restic's cache and temporary files. With 0, it requests none.
+    pub storage: u64,
+}
+
+/// The ephemeral storage that a pod with restic requests by default. A LimitRange gives it a request of its own, and could refuse another one.
+#[must_use]
+pub fn default_storage(ranges: &[LimitRange]) -> u64 {
+    let rules = ranges.iter().flat_map(LimitRange::rules);
+    let mut amounts = rules.flat_map(|rule| [rule.min(), rule.max(), rule.default_limits(), rule.default_requests()]).flatten();
+    if amounts.any(|amounts| amounts.get(EPHEMERAL_STORAGE).is_some()) { 0 } else { 1 << 30 }
 }
 
 impl Worker {
@@ -137,8 +154,30 @@ impl Worker {
     }
 
     fn job_spec(&self, retries: i32) -> JobSpec {
-        let template = PodTemplateSpec { metadata: None, spec: Some(self.pod()) };
+        let metadata =
+            ObjectMeta { labels: Some(self.labels()), annotations: Some(entries(NO_CONSOLIDATION)), ..ObjectMeta::default() };
+        let template = PodTemplateSpec { metadata: Some(metadata), spec: Some(self.pod()) };
         JobSpec { backoff_limit: Some(retries), template, ..JobSpec::default() }
+    }
+
+    /// The labels of the pod. All Jobs with the same Secret have the same ones, because they connect to the same repository.
+    #[must_use]
+    pub fn labels(&self) -> Texts {
+        let repository = self.restic.as_ref().map_or_else(|| "snapshots".to_owned(), |restic| name(&restic.secret, "secret"));
+        entries([(names::JOB_FOR, repository.as_str())])
+    }
+
+    /// Lets the pods with these labels reach DNS, the API server, HTTPS, and the further ports.
+    #[must_use]
+    pub fn network_policy(&self, further_ports: &[u16]) -> NetworkPolicy {
+        let ports = [&network::HTTPS_AND_API_SERVERS, further_ports].concat();
+        let egress = Vec::from_iter([network::to_dns()].into_iter().chain(network::to_ports(&ports)));
+        NetworkPolicy::from_json(json!({
+            "apiVersion": "networking.k8s.io/v1",
+            "kind": "NetworkPolicy",
+            "metadata": metadata(Some(&self.namespace), &self.name),
+            "spec": {"podSelector": {"matchLabels": self.labels()}, "policyTypes": ["Egress"], "egress": egress},
+        }))
     }
 
     /// The `spec` of the pod.
@@ -156,6 +195,7 @@ impl Worker {
             service_account_name: Some(self.name.clone()),
             restart_policy: Some("Never".to_owned()),
             enable_service_links: Some(false),
+            node_selector: Some(entries([("kubernetes.io/os", "linux")])),
             ..pod
         }
     }
@@ -176,7 +216,16 @@ impl Worker {
         ];
         let variables = variables.into_iter().chain(self.switches.iter().map(|name| (*name, "true".to_owned())));
         let secret = SecretEnvSource { name: restic.secret.clone(), optional: None };
+        let mut resources = self.limits.resources();
+        if restic.storage > 0 {
+            // A limit would have the kubelet evict a Job whose cache has outgrown it.
+            resources
+                .requests
+                .get_or_insert_default()
+                .insert(EPHEMERAL_STORAGE.to_owned(), Quantity(quantity::size(restic.storage)));
+        }
         let main = Container {
+            resources: Some(resources),
             command: Some(vec![PROGRAM.to_owned()]),
             env: Some(
                 variables.map(|(name, value)| EnvVar { name: name.to_owned(), value: Some(value), value_from: None }).collect(),
@@ -199,13 +248,15 @@ mod tests {
     use std::collections::BTreeSet;
 
     use guardian_test_json::list;
-    use serde_json::json;
 
     use super::*;
 
-    #[test]
-    fn every_container_has_limits_and_no_argument_can_name_a_credential() {
-        let worker = |restic| Worker {
+    fn restic(secret: &str, storage: u64) -> Option<Restic> {
+        Some(Restic { image: "restic".to_owned(), secret: secret.to_owned(), storage })
+    }
+
+    fn worker(restic: Option<Restic>) -> Worker {
+        Worker {
             namespace: "backups".to_owned(),
             name: "job".to_owned(),
             image: "guardian".to_owned(),
@@ -213,10 +264,40 @@ mod tests {
             limits: Limits { cpu: 20, memory: 1 << 30 },
             arguments: vec!["--database=$(RESTIC_PASSWORD)".to_owned()],
             switches: &[],
-        };
-        for pod in [None, Some(Restic { image: "restic".to_owned(), secret: "bucket".to_owned() })]
-            .map(|restic| json!(worker(restic).pod()))
-        {
+        }
+    }
+
+    #[test]
+    fn every_job_is_protected_from_consolidation_and_selected_by_the_network_policy_of_its_secret() {
+        let long = "s".repeat(253);
+        for worker in [None, restic("bucket", 0), restic(&long, 0)].map(worker) {
+            let job = json!(worker.job())["spec"]["template"].take();
+            let scheduled = json!(worker.cron_job("* * * * *", "UTC", 0, Duration::ZERO));
+            assert_eq!(scheduled["spec"]["jobTemplate"]["spec"]["template"], job);
+            assert_eq!(job["metadata"]["annotations"]["karpenter.sh/do-not-disrupt"], "true");
+            assert_eq!(job["metadata"]["annotations"]["cluster-autoscaler.kubernetes.io/safe-to-evict"], "false");
+            assert_eq!(job["spec"]["nodeSelector"]["kubernetes.io/os"], "linux");
+            assert_eq!(json!(worker.network_policy(&[]))["spec"]["podSelector"]["matchLabels"], job["metadata"]["labels"]);
+            assert!(worker.labels().values().all(|value| value.len() <= 63));
+        }
+        assert_ne!(worker(restic("bucket", 0)).labels(), worker(restic("other", 0)).labels());
+    }
+
+    #[test]
+    fn restic_requests_storage_without_a_limit_unless_a_limit_range_decides() {
+        let range = |rule| LimitRange::from_json(json!({"spec": {"limits": [rule]}}));
+        assert_eq!(default_storage(&[range(json!({"default": {"ephemeral-storage": "100Mi"}}))]), 0);
+        let storage = default_storage(&[range(json!({"max": {"memory": "1Gi"}}))]);
+        let resources = json!(worker(restic("bucket", storage)).pod())["containers"][0]["resources"].take();
+        assert_eq!(
+            (&resources["requests"][EPHEMERAL_STORAGE], resources["limits"].get(EPHEMERAL_STORAGE)),
+            (&json!("1Gi"), None)
+        );
+    }
+
+    #[test]
+    fn every_container_has_limits_and_no_argument_can_name_a_credential() {
+        for pod in [None, restic("bucket", 0)].map(|restic| json!(worker(restic).pod())) {
             let expected = json!({"requests": {"cpu": "20m", "memory": "256Mi"}, "limits": {"cpu": "20m", "memory": "1Gi"}});
             assert!(
                 list(&pod, "/initContainers").iter().chain(list(&pod, "/containers")).all(|one| one["resources"] == expected),

@@ -5,15 +5,25 @@ use std::collections::BTreeSet;
 use guardian_objects::{Container, CronJob, EnvSource, Object, of_kind};
 use serde_json::Value;
 
-use super::jobs::WEEKLY;
+use super::jobs::{EPHEMERAL_STORAGE, WEEKLY};
 use crate::gitops::GitOps;
+use crate::names;
 
 /// The flag of a proof that an earlier guardian must not run, because its copy would get the folders of the original.
 pub const OWN_FOLDERS: &str = "--own-folders";
 /// The flags of a CronJob that `backup schedule` derives from the StatefulSet or from its own flags.
 const DERIVED: [&str; 6] = [OWN_FOLDERS, "--namespace=", "--installation=", "--expect-", "--name=", "--if-due="];
 /// The flags of a schedule that `guardian guard` has too.
-const OF_GUARD: [&str; 5] = ["--secret=", "--restic-image=", "--memory=", "--cpu=", "--skip-isolation-test"];
+const OF_GUARD: [&str; 8] = [
+    "--secret=",
+    "--restic-image=",
+    "--memory=",
+    "--cpu=",
+    "--ephemeral-storage=",
+    "--network-policies",
+    "--egress-ports=",
+    "--skip-isolation-test",
+];
 
 fn container(cron_job: &CronJob) -> &Container {
     cron_job.pod_spec().containers().first().unwrap_or(Container::absent())
@@ -77,7 +87,7 @@ pub fn flags(cron_jobs: &[CronJob]) -> Vec<String> {
     let mut flags: Vec<String> = Vec::new();
     for cron_job in cron_jobs {
         let zone = cron_job.time_zone().filter(|zone| !zone.is_empty()).map(|zone| format!("--time-zone={zone}"));
-        for flag in flags_of_step(cron_job).into_iter().chain(zone) {
+        for flag in flags_of_step(cron_job).into_iter().chain(zone).chain(network_flags(cron_job)) {
             let is_given =
                 |other: &String| !flag.starts_with("--without-volume") && other.split('=').next() == flag.split('=').next();
             if !flags.iter().any(is_given) {
@@ -90,7 +100,15 @@ pub fn flags(cron_jobs: &[CronJob]) -> Vec<String> {
     flags
 }
 
-/// The flags that one CronJob shows, apart from its time zone.
+fn network_flags(cron_job: &CronJob) -> Vec<String> {
+    match cron_job.annotation(names::EGRESS_PORTS) {
+        None => Vec::new(),
+        Some("") => vec!["--network-policies".to_owned()],
+        Some(ports) => vec!["--network-policies".to_owned(), format!("--egress-ports={ports}")],
+    }
+}
+
+/// The flags that one CronJob shows, apart from its time zone and its NetworkPolicy.
 fn flags_of_step(cron_job: &CronJob) -> Vec<String> {
     let words = arguments(cron_job);
     let cron = cron_job.schedule();
@@ -107,7 +125,8 @@ fn flags_of_step(cron_job: &CronJob) -> Vec<String> {
                 format!("--memory={}", limit("memory")),
                 format!("--cpu={}", limit("cpu")),
             ];
-            own.chain(of_manifest).collect()
+            let storage = worker.resources().request(EPHEMERAL_STORAGE).and_then(Value::as_str);
+            own.chain(of_manifest).chain(storage.map(|size| format!("--ephemeral-storage={size}"))).collect()
         }
         // The image is that of the present installation.
         Some("prove") => own.filter(|word| !word.starts_with("--image=")).chain([format!("--prove-at={cron}")]).collect(),

@@ -3,17 +3,14 @@
 use std::net::SocketAddr;
 
 use guardian_objects::{Container, NetworkPolicy, Object, RoleBinding, StatefulSet, entries, metadata, of_kind};
-use k8s_openapi::api::networking::v1::{
-    self, IPBlock, NetworkPolicyEgressRule, NetworkPolicyIngressRule, NetworkPolicyPeer, NetworkPolicyPort, NetworkPolicySpec,
-};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
-use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::beside::INSTANCE;
 use super::detach::edit_policy;
 use super::source::{ClusterInfo, Source, policy_in};
 use super::{Destination, Request};
+use crate::network;
 use crate::policy::{InitOrder, Selector};
 
 /// The name of the init container that tests the isolation.
@@ -22,10 +19,6 @@ pub const TEST_CONTAINER: &str = "isolation-test";
 /// The warning about a copy whose isolation is not tested.
 pub const UNTESTED: &str = "only a NetworkPolicy isolates the copy, and that is not tested. If this cluster enforces none, the copy can reach \
     every address in its configuration, with the original's Secrets";
-
-/// Where DNS listens: its Service, and its pods, whose port counts where a network looks behind the Service. That is 53 in most clusters, 5353 in OpenShift and
-/// 8053 in Gardener.
-const DNS: [u16; 3] = [53, 5353, 8053];
 
 pub(super) fn network_policy(source: &Source, request: &Request<'_>, cluster: &ClusterInfo) -> Object {
     let rules = request.purpose.rules();
@@ -37,37 +30,26 @@ pub(super) fn network_policy(source: &Source, request: &Request<'_>, cluster: &C
         }
         Destination::Replay(_) => return Object::default(),
     };
-    let pods = LabelSelector { match_labels: metadata.labels.clone(), match_expressions: None };
-    let own = NetworkPolicyPeer { pod_selector: Some(pods.clone()), ..NetworkPolicyPeer::default() };
-    let dns = DNS.iter().flat_map(|number| ["UDP", "TCP"].map(|protocol| port(*number, protocol))).collect();
-    let mut egress = vec![
-        NetworkPolicyEgressRule { to: Some(vec![own.clone()]), ports: None },
-        NetworkPolicyEgressRule { to: None, ports: Some(dns) },
-    ];
+    let pods = json!(LabelSelector { match_labels: metadata.labels.clone(), match_expressions: None });
+    let own = json!({"podSelector": pods});
+    let mut egress = vec![json!({"to": [own]}), network::to_dns()];
     // Only a pod with a RoleBinding has a reason to call the API server.
     if rules.may_call_api_server && source.of_kind::<RoleBinding>().next().is_some() {
         egress.extend(cluster.api_servers.iter().map(to_api_server));
     }
-    let ingress = (!rules.accepts_clients).then(|| {
-        let name = entries([("kubernetes.io/metadata.name", request.installation)]);
-        let namespace = LabelSelector { match_labels: Some(name), match_expressions: None };
-        let guardian = NetworkPolicyPeer { namespace_selector: Some(namespace), ..NetworkPolicyPeer::default() };
-        vec![NetworkPolicyIngressRule { from: Some(vec![own, guardian]), ports: None }]
-    });
-    let types = ingress.is_some().then_some("Ingress").into_iter().chain(["Egress"]).map(str::to_owned).collect();
-    let spec = NetworkPolicySpec { pod_selector: pods.into(), policy_types: Some(types), egress: Some(egress), ingress };
-    Object::from_json(json!(v1::NetworkPolicy { metadata, spec: Some(spec) }))
+    let spec = if rules.accepts_clients {
+        json!({"podSelector": pods, "policyTypes": ["Egress"], "egress": egress})
+    } else {
+        let guardian = json!({"namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": request.installation}}});
+        json!({"podSelector": pods, "policyTypes": ["Ingress", "Egress"], "egress": egress, "ingress": [{"from": [own, guardian]}]})
+    };
+    Object::from_json(json!({"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": metadata, "spec": spec}))
 }
 
 /// The address of an API server may be that of a node, so the rule also names the port.
-fn to_api_server(server: &SocketAddr) -> NetworkPolicyEgressRule {
-    let address = IPBlock { cidr: format!("{}/{}", server.ip(), if server.is_ipv6() { 128 } else { 32 }), except: None };
-    let peer = NetworkPolicyPeer { ip_block: Some(address), ..NetworkPolicyPeer::default() };
-    NetworkPolicyEgressRule { to: Some(vec![peer]), ports: Some(vec![port(server.port(), "TCP")]) }
-}
-
-fn port(number: u16, protocol: &str) -> NetworkPolicyPort {
-    NetworkPolicyPort { port: Some(IntOrString::Int(number.into())), protocol: Some(protocol.to_owned()), end_port: None }
+fn to_api_server(server: &SocketAddr) -> Value {
+    let range = format!("{}/{}", server.ip(), if server.is_ipv6() { 128 } else { 32 });
+    json!({"to": [{"ipBlock": {"cidr": range}}], "ports": [{"port": server.port(), "protocol": "TCP"}]})
 }
 
 /// Makes the test the first init container of the copy, also ahead of the policy's `init` hook.

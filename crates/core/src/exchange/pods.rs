@@ -347,7 +347,7 @@ pub fn pulling_pod(template: &PodSpec, node: &str) -> Pod {
 /// Lets the pods of an exchange reach only DNS, so that their jobs and subscriptions touch no other system.
 #[must_use]
 pub fn network_policy(id: &str, name: &str) -> NetworkPolicy {
-    let dns = json!([{"ports": [{"port": 53, "protocol": "UDP"}, {"port": 53, "protocol": "TCP"}]}]);
+    let dns = [crate::network::to_dns()];
     let spec =
         json!({"podSelector": {"matchLabels": {(names::EXCHANGE): id}}, "policyTypes": ["Ingress", "Egress"], "egress": dns});
     NetworkPolicy::from_json(
