@@ -11,7 +11,7 @@ ifeq ($(wildcard $(built)/*/debug/incremental/*),)
 export CARGO_INCREMENTAL ?= 0
 endif
 
-.PHONY: help build listings unpack pack fetch fmt lint check stages due scripts programs dumps histories twins unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-rest test-all test-vm test-long engines e2e release release-test release-arm64-test publish publish-test demo demo-down tools bench bench-build bench-create bench-stop bench-policies bench-update bench-failover bench-switchover bench-idle-cost bench-collect bench-dump bench-point-in-time bench-quiet-week bench-backup-load bench-migration bench-fleet bench-instructions bench-instructions-update
+.PHONY: help build listings unpack pack fetch fmt lint check stages due scripts programs dumps histories twins unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-rest test-all test-vm test-long engines e2e release release-test release-arm64-test dockerfile-test publish publish-test demo demo-down tools bench bench-build bench-create bench-stop bench-policies bench-update bench-failover bench-switchover bench-idle-cost bench-collect bench-dump bench-point-in-time bench-quiet-week bench-backup-load bench-migration bench-fleet bench-instructions bench-instructions-update
 
 help: ## This list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -160,7 +160,7 @@ test-vm: ## What only a machine of its own can show, in virtual ones: cgroup v2,
 engines: ## Each database in everything that happens to its members: make engines ENGINES=mysql, NEWEST=1 for the newest versions
 	@.ci/run-stages.sh $(or $(ENGINES),$(patsubst engines/%/tests/newest.sh,%,$(wildcard engines/*/tests/newest.sh)))
 
-test-long: bench-instructions fuzz properties model rotation release release-test release-arm64-test publish-test ## What takes long besides, before a release
+test-long: bench-instructions fuzz properties model rotation release release-test release-arm64-test dockerfile-test publish-test ## What takes long besides, before a release
 
 # In the background, because it uses the network while the other targets use the processors. The versions of Kubernetes are compiled before a
 # cluster is up, because a compilation takes half of the processors from it, whatever its priority: the nodes are in cgroups of their own.
@@ -232,6 +232,9 @@ release-test: ## Does the release in dist/ work elsewhere, and does another clon
 
 release-arm64-test: ## Do the arm64 programs in dist/ work under QEMU?
 	@release/test-arm64.sh $(or $(DIST),dist)
+
+dockerfile-test: ## Does the Dockerfile build the image? With buildah and a stand-in for the Rust image; needs root: make dockerfile-test ARCHS=amd64
+	@release/test-dockerfile.sh $(or $(ARCHS),amd64 arm64)
 
 publish: ## Build, sign and push a release, if every stage has passed: make publish REGISTRY=registry.example.com/team KEY=cosign.key
 	@release/publish.sh $(or $(DIST),dist)

@@ -29,7 +29,7 @@ image: profile = $(or $(PROFILE),release)
 # A debug build shares its dependencies with the workspace. A release must not, because it would get the features of the test harness.
 image: selection = $(if $(filter dev,$(profile)),--workspace,--package stateful-guardian)
 image: ## Build the image as target/image/stateful-guardian.tar
-	@{ command -v buildah && command -v readelf; } > /dev/null || $(cluster)/install.sh buildah binutils
+	@command -v readelf > /dev/null || $(cluster)/install.sh binutils
 	$(if $(GUARDIAN),,$(if $(FLAGS),RUSTFLAGS='-C target-feature=+crt-static $(FLAGS)') cargo build --locked --profile $(profile) $(selection) --bin guardian)
 	RUSTFLAGS='-C target-feature=+crt-static -C relocation-model=static -C link-arg=-Wl,--no-eh-frame-hdr $(libgcc.$(triple)) $(FLAGS)' \
 	cargo build --locked --profile hook --package guardian-hook --bin guardian-hook --features freestanding

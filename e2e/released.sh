@@ -17,6 +17,7 @@ done
 # Third-party crates are the same in all versions, so those that are compiled already are taken over. Ours must not be: all versions have
 # them under the same names.
 prepare() {
+  e2e/cluster/install.sh buildah >&2 # The earlier releases make their image with it.
   work=$(mktemp -d "$cache/.released.XXXXXX"); trap 'rm -rf "$work"' EXIT
   for profile in debug "$triple/debug" "$triple/hook"; do
     [ -d "$built/../$profile/deps" ] || continue

@@ -10,10 +10,14 @@ export PATH=${XDG_CACHE_HOME:-$HOME/.cache}/stateful-guardian/tools/bin:$PATH
 emulator=()
 
 if [ "$ARCH" != "$host" ]; then
-  [ "$ARCH" = arm64 ] || { echo "${0##*/}: only arm64 can be built on another architecture, and not $ARCH" >&2; exit 2; }
-  e2e/cluster/install.sh gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user >&2
-  export CARGO_BUILD_TARGET=aarch64-unknown-linux-gnu CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER=aarch64-linux-gnu-gcc
-  export STRIP=aarch64-linux-gnu-strip
-  emulator=(qemu-aarch64)
-  [ -d "$(rustc --print sysroot)/lib/rustlib/$CARGO_BUILD_TARGET" ] || rustup target add $CARGO_BUILD_TARGET >&2
+  case $ARCH in
+    amd64) processor=x86_64 ;;
+    arm64) processor=aarch64 ;;
+    *) echo "${0##*/}: the guardian can be built for amd64 and arm64, and not for $ARCH" >&2; exit 2 ;;
+  esac
+  e2e/cluster/install.sh "gcc-${processor/_/-}-linux-gnu" "libc6-dev-$ARCH-cross" >&2
+  export CARGO_BUILD_TARGET=$processor-unknown-linux-gnu STRIP=$processor-linux-gnu-strip
+  export "CARGO_TARGET_${processor^^}_UNKNOWN_LINUX_GNU_LINKER=$processor-linux-gnu-gcc"
+  emulator=("qemu-$processor")
+  [ -d "$(rustc --print sysroot)/lib/rustlib/$CARGO_BUILD_TARGET" ] || rustup target add "$CARGO_BUILD_TARGET" >&2
 fi

@@ -38,12 +38,14 @@ works "$PWD/guardian"
   _guardian guardian dash guardian && echo "${COMPREPLY[@]}"')" = dashboard ]
 grep -A1 "uri: .*$programs\$" guardian.yaml | grep "sha256: $(sha256sum < "$programs" | cut -d' ' -f1)\$" > /dev/null
 
+say "the command resolves host names on another distribution"
+"$source/release/test-name-resolution.sh" "$PWD/guardian"
+
 say "the image has these programs, and the name that the installations refer to"
 mkdir image; tar -xf "stateful-guardian-$version-image-$arch.tar" -C image
 for layer in $(jq -r '.[].Layers[]' image/manifest.json); do tar -xf "image/$layer" -C image; done
 cmp guardian image/bin/guardian; cmp guardian-hook image/guardian-hook
-# For a node, a name without a registry is one of docker.io/library.
-named=docker.io/library/$(sed -n 's/^ *image: //p' install.yaml | sort -u)
+named=$(sed -n 's/^ *image: //p' install.yaml | sort -u)
 jq -e --arg named "$named" '.[].RepoTags | index($named)' image/manifest.json > /dev/null
 
 say "install.yaml and the chart make the objects of manifests/base"

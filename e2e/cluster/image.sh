@@ -1,24 +1,42 @@
 #!/bin/bash
-# image.sh DIRECTORY GUARDIAN HOOK: builds DIRECTORY/stateful-guardian.tar, a docker-archive of localhost/stateful-guardian:dev or of IMAGE, from the
-# two static binaries, of which it writes stripped copies to DIRECTORY. buildah's working files are there too, so a second call waits for the
-# first. Until the new archive is complete, readers get the previous one. For another architecture, ARCH is its name, and STRIP its program strip.
-set -euo pipefail; . "$(dirname "$0")/env.sh"
+# image.sh DIRECTORY GUARDIAN HOOK: writes DIRECTORY/stateful-guardian.tar, a docker-archive of localhost/stateful-guardian:dev or of IMAGE.
+# The image has the two static programs, at the paths that the Dockerfile gives them, and DIRECTORY gets stripped copies of both.
+# The same programs give the same bytes. Until the new archive is complete, readers get the previous one.
+# For another architecture, ARCH is its name, and STRIP its program strip.
+set -euo pipefail
+# shellcheck source=/dev/null
+. "$(dirname "$0")/env.sh"
 usage="image.sh DIRECTORY GUARDIAN HOOK"
-dir=$(realpath "${1:?$usage}"); name=${IMAGE:-localhost/stateful-guardian:dev}
-exec {lock}< "$dir"; flock $lock
-# The copies get the names that the Containerfile expects, whatever the given files are called.
-for copy in "guardian=${2:?$usage}" "guardian-hook=${3:?$usage}"; do
-  b=${copy#*=}
-  [ -x "$b" ] || die "no program $b"
-  "${STRIP:-strip}" --remove-section=.comment --remove-section='.gnu.warning.*' -o "$dir/${copy%%=*}" "$b"
-  ! LC_ALL=C readelf -lW "$b" | grep -q INTERP || die "$b is not static: build it with RUSTFLAGS='-C target-feature=+crt-static' and --target"
-done
-# vfs and chroot: a build that only copies files needs no mounts or namespaces. Timestamp 0: the same input gives the same image.
-b() { buildah --root "$dir/.buildah/root" --runroot "$dir/.buildah/run" --storage-driver vfs "$@"; }
-clean() { [ ! -d "$dir/.buildah" ] || chmod -R u+w "$dir/.buildah"; rm -rf "$dir/.buildah"; }    # a layer's folders are read-only, for users other than root
-clean; trap clean EXIT
-b build --quiet ${ARCH:+--platform "linux/$ARCH"} --isolation chroot --cni-config-dir "$dir/.buildah/cni" --timestamp 0 --ignorefile /dev/null -f "$CLONE/Containerfile" -t "$name" "$dir" >/dev/null
-rm -f "$dir/.stateful-guardian.tar"                   # buildah does not overwrite an existing archive
-b push --quiet "$name" "docker-archive:$dir/.stateful-guardian.tar:$name"
-mv "$dir/.stateful-guardian.tar" "$dir/stateful-guardian.tar"
+dir=$(realpath "${1:?$usage}")
+name=${IMAGE:-localhost/stateful-guardian:dev}
+arch=${ARCH:-$(uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/')}
+exec {lock}< "$dir"
+flock $lock
+work=$(mktemp -d "$dir/.image.XXXXXX")
+trap 'rm -rf "$work"' EXIT
+
+add_program() { # file, path in the image
+  local copy=$dir/${2##*/}
+  [ -x "$1" ] || die "no program $1"
+  ! LC_ALL=C readelf -lW "$1" | grep INTERP > /dev/null || die "$1 is not static: build it with RUSTFLAGS='-C target-feature=+crt-static' and --target"
+  "${STRIP:-strip}" --remove-section=.comment --remove-section='.gnu.warning.*' -o "$copy" "$1"
+  install -D "$copy" "$work/root/$2"
+}
+pack() { tar --create --format=ustar --sort=name --mtime=@0 --owner=0 --group=0 --numeric-owner --mode=u=rwX,go=rX,a-s "$@"; }
+checksum() { sha256sum < "$1" | cut -d' ' -f1; }
+
+add_program "${2:?$usage}" bin/guardian
+add_program "${3:?$usage}" guardian-hook
+cd "$work"
+pack --file layer.tar -C root bin guardian-hook
+cat > config.json << CONFIG
+{"architecture": "$arch", "os": "linux", "created": "1970-01-01T00:00:00Z", "history": [{"created": "1970-01-01T00:00:00Z"}],
+ "config": {"User": "65532:65532", "Entrypoint": ["/bin/guardian"], "Env": ["PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"]},
+ "rootfs": {"type": "layers", "diff_ids": ["sha256:$(checksum layer.tar)"]}}
+CONFIG
+config=$(checksum config.json).json
+mv config.json "$config"
+printf '[{"Config": "%s", "RepoTags": ["%s"], "Layers": ["layer.tar"]}]\n' "$config" "$name" > manifest.json
+pack --file image.tar manifest.json "$config" layer.tar
+mv image.tar "$dir/stateful-guardian.tar"
 say "$name in $dir/stateful-guardian.tar, $(du -k "$dir/stateful-guardian.tar" | cut -f1) KiB"

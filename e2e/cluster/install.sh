@@ -2,7 +2,7 @@
 # install.sh [PACKAGE...]: installs these Debian packages, or without names those that the cluster and its images need; does nothing if all are there.
 # Only the programs are used: on a machine with systemd, Debian also starts a containerd service, which the cluster ignores.
 set -euo pipefail; NEW_CLUSTER=1; . "$(dirname "$0")/env.sh"
-packages="containerd runc iptables nftables conntrack iproute2 procps e2fsprogs jq curl ca-certificates openssl gcc libc6-dev busybox-static redis-tools buildah"
+packages="containerd runc iptables nftables conntrack iproute2 procps e2fsprogs jq curl ca-certificates openssl gcc libc6-dev busybox-static redis-tools"
 # A command of that name is enough. Docker's own packages, for example, have containerd and runc, and would have to go for Debian's.
 installed() { command -v "$1" || [ "$(dpkg-query -W -f '${db:Status-Status}' "$1")" = installed ]; }
 missing() { local p; for p in ${asked:-$packages}; do installed "$p" >/dev/null 2>&1 || echo "$p"; done | xargs; }

@@ -55,7 +55,7 @@ make_image() { "$A/image.sh" "$T/image" "$stand_in/guardian" "$stand_in/guardian
 users_image() {
   install -d -o 65534 "$T/user" &&
     HOME=$T/user TMPDIR=$T/user XDG_RUNTIME_DIR=$T/user setpriv --reuid=65534 --clear-groups -- \
-      "$A/image.sh" "$T/user" "$stand_in/guardian" "$stand_in/guardian-hook" && [ ! -e "$T/user/.buildah" ]
+      "$A/image.sh" "$T/user" "$stand_in/guardian" "$stand_in/guardian-hook" && [ -z "$(find "$T/user" -name '.image.*')" ]
 }
 dynamic() { cp "$(command -v setpriv)" "$stand_in/guardian" && refused "is not static" make_image; }
 limits() {

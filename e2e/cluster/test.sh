@@ -9,7 +9,7 @@ NEW_CLUSTER=1 . "$(dirname "$0")/env.sh"; BIN_BUILT=$BIN; unset NEW_CLUSTER STAT
 need_root
 here=$(cd "$(dirname "$0")" && pwd); failed=0
 T=$(mktemp -d /tmp/cluster-test.XXXXXX); chmod 755 "$T"; A=$T/a/e2e/cluster B=$T/b/e2e/cluster
-for c in a b; do mkdir -p "$T/$c/e2e"; cp -r "$here" "$T/$c/e2e/cluster"; cp "$CLONE/Containerfile" "$T/$c/"; done
+for c in a b; do mkdir -p "$T/$c/e2e"; cp -r "$here" "$T/$c/e2e/cluster"; done
 finish() {
   ip link del gtest-x 2>/dev/null; umount "$T/small" 2>/dev/null
   s=$(living_state); [ -z "$s" ] || STATE=$s LOGS=${LOGS:-} "$A/down.sh" >/dev/null; "$A/down.sh" >/dev/null && rm -rf "$T"

@@ -7,6 +7,8 @@
 #   IMAGE=NAME                           what the image in the archive is called, if it is not the guardian's
 set -euo pipefail
 archive=${1:-} name=${IMAGE:-localhost/stateful-guardian:dev}
+[ -z "${REGISTRY:-}" ] || command -v docker > /dev/null || command -v buildah > /dev/null ||
+  { echo "load.sh: pushing to REGISTRY needs docker or buildah, and neither is on your PATH" >&2; exit 1; }
 [ -n "$archive" ] || [ -z "${REGISTRY:-}${LOAD:-}" ] || exit 0
 missing() { echo "load.sh: $1 is not on your PATH, and only it can load images into this cluster. Or name a registry that its nodes can reach: REGISTRY=registry.example.com/team" >&2; exit 1; }
 with() { command -v "$1" > /dev/null || missing "$1"; [ -z "$archive" ] || "$@" >&2; }
@@ -14,6 +16,10 @@ with() { command -v "$1" > /dev/null || missing "$1"; [ -z "$archive" ] || "$@" 
 if [ -n "${REGISTRY:-}" ]; then
   # Nodes keep an image that they have, so each build gets a tag of its own.
   pushed=$REGISTRY/$(basename "${name%:*}"):dev-$(sha256sum < "$archive" | cut -c1-12) plain=()
+  if ! command -v buildah > /dev/null; then
+    { docker load --quiet --input "$archive" && docker tag "$name" "$pushed" && docker push --quiet "$pushed"; } >&2 || exit
+    echo "$pushed"; exit
+  fi
   case $REGISTRY in localhost:*|127.*) plain=(--tls-verify=false);; esac
   store=$(mktemp -d); trap 'chmod -R u+w "$store"; rm -rf "$store"' EXIT   # layers have read-only folders
   b() { buildah --root "$store/root" --runroot "$store/run" --storage-driver vfs "$@" >&2; }

@@ -1,0 +1,20 @@
+# Builds the image from the sources: docker build --tag stateful-guardian .
+# For another architecture, add --platform linux/amd64 or linux/arm64. The compiler runs natively all the same.
+# `make image` writes the same image without a container engine.
+ARG RUST_IMAGE=rust:1.95.0-bookworm
+
+FROM --platform=$BUILDPLATFORM $RUST_IMAGE AS build
+ARG TARGETARCH
+# `dev` compiles faster, but is not for production.
+ARG PROFILE=release
+WORKDIR /source
+COPY . .
+RUN ARCH=$TARGETARCH bash -ec '. release/cross.sh; make image'
+
+# Nothing may be named /guardian, because guarded pods mount their volume there. Existing pod templates refer to /guardian-hook, so that
+# path must not change.
+FROM scratch
+COPY --from=build /source/target/image/guardian /bin/guardian
+COPY --from=build /source/target/image/guardian-hook /guardian-hook
+USER 65532:65532
+ENTRYPOINT ["/bin/guardian"]
