@@ -17,7 +17,15 @@ fi
 if [ -n "${namespace:-}" ]; then
   kubectl delete namespace "$namespace" --ignore-not-found --timeout=120s
 fi
-[ -z "${class:-}" ] || kubectl delete priorityclass "$class" --ignore-not-found
+# Kubernetes could not create the pods of a StatefulSet whose class is gone.
+if [ -n "${class:-}" ]; then
+  used=$(kubectl get statefulsets -A -o jsonpath='{..priorityClassName}')
+  if [[ " $used " = *" $class "* ]]; then
+    echo "The PriorityClass $class stays, because another StatefulSet uses it by now." >&2
+  else
+    kubectl delete priorityclass "$class" --ignore-not-found
+  fi
+fi
 if [ -n "${installed:-}" ]; then
   others=$(kubectl get namespaces -l stateful-guardian.io/enabled=true -o jsonpath='{.items[*].metadata.name}')
   if [ -n "$others" ]; then
