@@ -26,7 +26,7 @@ product='crates/objects crates/core crates/cluster crates/webhook crates/control
 without_rust=':!crates/objects :!crates/core :!crates/cluster :!crates/webhook :!crates/controller :!crates/hook :!src :!webhook-certs'
 # A pass counts for the present code only if these files are unchanged too, besides those of the stage. The manual is not among them.
 # shellcheck disable=SC2034 # record.sh reads it.
-common="$product engines examples Cargo.toml rust-toolchain.toml .cargo .config Containerfile Makefile crates/testing/src crates/testing/Cargo.toml \
+common="$product engines examples Cargo.toml rust-toolchain.toml .cargo .config Makefile crates/testing/src crates/testing/Cargo.toml \
   crates/testing/json e2e/Cargo.toml e2e/src e2e/cluster e2e/cluster.mk e2e/helm e2e/restic e2e/demo/load.sh e2e/monitoring/install.sh \
   :(glob)e2e/*.sh :(glob)e2e/tests/*/main.rs :!*.md"
 
@@ -80,7 +80,7 @@ stage histories      400 -      'make histories' e2e/histories e2e/dumps/{debian
 sampled stage twins   90 ci     'make twins' e2e/twins e2e/dumps/{image,pods,postgres/root,postgres/unpack}.sh 'crates/core/src/capacity*' "$archive"
 standalone stage programs 1080 - 'make programs' engines/{generator,shared} 'engines/'{postgres,mysql,galera,mongodb,redis}'*' \
   crates/testing/scripts e2e/dumps crates/core/src/exchange/volumes.sh
-standalone stage cluster-scripts 300 - 'make cluster-test' e2e/cluster e2e/cluster.mk 'e2e/demo*' Containerfile
+standalone stage cluster-scripts 300 - 'make cluster-test' e2e/cluster e2e/cluster.mk 'e2e/demo*'
 
 stage smoke           90 always 'e2e/suite.sh smoke' e2e/tests/cluster
 stage runner-size     10 ci     'e2e/suite.sh runner-size' crates/hook Cargo.lock
@@ -146,6 +146,8 @@ sampled stage own-policy 540 - 'e2e/suite.sh own-policy' e2e/consul e2e/tests/cl
 stage upgrade        600 -      'e2e/suite.sh upgrade' e2e/released.sh 'e2e/tests/alone/upgrade*' "$backups" "$archive" "$postgres" \
   "$stored"
 stage oldest         120 -      'e2e/suite.sh oldest' e2e/tests/cluster/tutorial.rs manifests crates/core/src/admission crates/cluster Cargo.lock
+stage managed        600 -      'e2e/suite.sh managed' 'e2e/tests/alone/managed*' e2e/cluster/managed manifests 'crates/core/src/network*' \
+  'src/*/install.rs' "$backups" "$postgres"
 stage demo            60 -      'e2e/suite.sh demo' 'e2e/demo*' "$redis" manifests 'src/*/scan*' "$guard" src/ops/guard
 stage rotation        60 -      'e2e/suite.sh rotation' webhook-certs src/cli/certs.rs src/servers/certs.rs crates/webhook/src/server/tls.rs \
   manifests/base/certs.yaml e2e/tests/alone/rotation.rs

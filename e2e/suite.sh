@@ -32,9 +32,10 @@ one_incident='test(/^engines::one_incident::/)'
 upgrades='test(alone_an_upgrade)'
 installation="(binary(alone) and test(/^(chart|clients|large|pinning|priority)::/) - $upgrades)"
 leaving_alone='(binary(alone) and test(/^leaving::/))'
+managed='test(/^managed::/)'
 manual='(binary(alone) and test(/^pages::/))'
 # A new test that needs the cluster for itself belongs to this suite.
-disruptions="(binary(alone) - $lost_node - $kubelet - $rotation - $upgrades - $installation - $manual - $leaving_alone - $volumes - $tight - $notifications)"
+disruptions="(binary(alone) - $lost_node - $kubelet - $rotation - $upgrades - $installation - $manual - $leaving_alone - $volumes - $tight - $notifications - $managed)"
 
 one_at_a_time() { e2e/nextest.sh "$1" --test-threads 1; }
 
@@ -102,6 +103,18 @@ oldest() {
   e2e/nextest.sh "$(modules tutorial)"
 }
 
+# A cluster like that of a provider, which also runs beside the usual one. Its test installs the guardian.
+managed() {
+  export MANAGED=1 STATE=$PWD/.cluster-managed CLUSTER=managed NET=10.97.0 POD_NET=10.242 SVC_NET=10.94
+  trap e2e/cluster/down.sh EXIT
+  e2e/cluster/up.sh
+  . e2e/our-cluster.sh
+  e2e/cluster/image-load.sh "$target/image/stateful-guardian.tar"
+  e2e/cluster/databases.sh postgres
+  e2e/restic/install.sh
+  e2e/nextest.sh "$managed" --success-output final
+}
+
 # It is unknown whether the API servers of another cluster present a client certificate to webhooks, or how to cut off its nodes.
 # It may have no volume snapshots, and the images of some databases exist only on our own cluster.
 portable() {
@@ -110,7 +123,7 @@ portable() {
   e2e/monitoring/install.sh
   e2e/helm/install.sh
   e2e/nextest.sh "binary(cluster) - $(modules argo backups connections damage hardened leaving migrations own_policy persistence point_in_time running_out stand_ins strategies volumes without_shell) - $own_images - $snapshots"
-  one_at_a_time "binary(alone) - $upgrades - test(alone_client_certificates) - test(alone_node) - $leaving_alone - $volumes - $tight - $notifications"
+  one_at_a_time "binary(alone) - $upgrades - test(alone_client_certificates) - test(alone_node) - $leaving_alone - $volumes - $tight - $notifications - $managed"
 }
 
 [ "${1:-}" = portable ] || . e2e/our-cluster.sh
@@ -155,6 +168,6 @@ case ${1:-} in
   full-policies) e2e/cluster/databases.sh etcd galera kafka mongodb mysql rabbitmq zookeeper && e2e/nextest.sh "$one_incident" ;;
   engine) engine "${2:?the name of a folder in engines/}" ;;
   charts) charts "${2:?the name of a folder in engines/}" ;;
-  demo | oldest | portable) "$1" ;;
+  demo | managed | oldest | portable) "$1" ;;
   *) echo "suite.sh: there is no suite '${1:-}'. .ci/stages.sh lists them" >&2 && exit 2 ;;
 esac

@@ -10,7 +10,7 @@
 # With PACKAGED=1, etcd, CoreDNS and the CNI plugins also come from there. They are older than those that the tests use. The CSI driver is left out
 # then, so that nothing is compiled.
 set -euo pipefail; NEW_CLUSTER=1; . "$(dirname "$0")/env.sh"
-[ ! -d "$BIN" ] || [ ! -d "$ADDONS" ] || { [ "${1:-}" != --basic ] && [ ! -d "$EXTRAS" ]; } || exit 0
+[ ! -d "$BIN" ] || [ ! -d "$ADDONS" ] || { [ "${1:-}" != --basic ] && [ ! -d "$EXTRAS" ]; } || { [ -n "$MANAGED" ] && [ ! -d "$PROVIDER" ]; } || exit 0
 v=$K8S_VERSION; module=$HERE/kubernetes/$v
 [ -f "$module/go.sum" ] || die "no Kubernetes $v: there is $(cd "$HERE/kubernetes" && echo [0-9]*). kubernetes/generate.sh $v makes another"
 command -v go >/dev/null || die "Go is missing (command go, 1.26.4 or newer): it builds Kubernetes $v"
@@ -65,6 +65,12 @@ extras() {                                           # directory
   stages=$(go list -m -f '{{.Dir}}' sigs.k8s.io/kwok)/kustomize/stage        # how fake nodes and pods behave
   for f in "$stages"/{node/fast,node/heartbeat-with-lease,pod/fast}/*-*.yaml; do echo ---; cat "$f"; done > "$out/kwok-stages.yaml"
 }
+provider() {                                         # directory
+  local out=$1 containerd=github.com/containerd/containerd/v2/cmd konnectivity=sigs.k8s.io/apiserver-network-proxy/cmd; cd "$HERE/managed"
+  build -ldflags="-s -w" -tags no_btrfs,no_devmapper,no_zfs,no_tracing -o "$out/" $containerd/{containerd,containerd-shim-runc-v2,ctr} \
+    $konnectivity/{server,agent} github.com/rancher/local-path-provisioner ./network-policies
+  mv "$out/server" "$out/konnectivity-server"; mv "$out/agent" "$out/konnectivity-agent"
+}
 no_downloads() {                                     # hundreds of modules take one line, and only on a terminal
   local line; while IFS= read -r line; do
     case $line in "go: downloading "*) [ ! -t 2 ] || printf '\r\e[K%s' "$line";; *) echo "$line";; esac
@@ -78,3 +84,4 @@ whole() {                                            # function, directory: only
 whole kubernetes "$BIN"
 whole addons "$ADDONS"
 [ "${1:-}" = --basic ] || whole extras "$EXTRAS"
+[ -z "$MANAGED" ] || whole provider "$PROVIDER"

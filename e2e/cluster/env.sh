@@ -2,7 +2,7 @@
 # $STATE/cluster.env; from then on every script uses those.
 HERE=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 CLONE=$(cd "$HERE/../.." && pwd)
-SETTINGS="K8S_VERSION NODES CLUSTER NET POD_NET SVC_NET PROXY_MODE PROXY_SYNC NODE_GRACE BIN ADDONS EXTRAS IMAGES"
+SETTINGS="K8S_VERSION NODES CLUSTER NET POD_NET SVC_NET PROXY_MODE PROXY_SYNC NODE_GRACE MANAGED BIN ADDONS EXTRAS PROVIDER IMAGES"
 STATE=$(realpath -m "${STATE:-$CLONE/.cluster}")     # everything that a running cluster stores on disk
 CLUSTER_CACHE=$(realpath -m "${CLUSTER_CACHE:-${XDG_CACHE_HOME:-${HOME:-/root}/.cache}/stateful-guardian/cluster}")
 [ -n "${NEW_CLUSTER:-}" ] || [ ! -f "$STATE/cluster.env" ] || . "$STATE/cluster.env"
@@ -16,6 +16,7 @@ SVC_NET=${SVC_NET:-10.96}                            # services: /16
 PROXY_MODE=${PROXY_MODE:-iptables}                   # or nftables
 PROXY_SYNC=${PROXY_SYNC:-1s}                         # kube-proxy's minSyncPeriod; this is its default
 NODE_GRACE=${NODE_GRACE:-8s}                         # silence after which a node is NotReady (Kubernetes: 50s)
+MANAGED=${MANAGED:-}                                 # 1: like the cluster of a provider, see managed/README.md
 
 # Build directories are named by a digest of their sources and build commands, so a stale build is never used. The versions of installed packages
 # must not count: up.sh needs the names before it installs any.
@@ -24,6 +25,7 @@ inputs() { { sed -n "/^build() /p; /^$1() /,/^}/p" "$HERE/build.sh"; shift; cat 
 BIN=${BIN:-$CLUSTER_CACHE/$K8S_VERSION-$(inputs '\(compiled\|kubernetes\)' "$HERE/kubernetes/$K8S_VERSION"/go.*)${PACKAGED:+-packaged}}
 ADDONS=${ADDONS:-$CLUSTER_CACHE/addons-$(inputs addons "$HERE"/addons/go.* "$HERE"/addons/*/*.go)${PACKAGED:+-packaged}}
 EXTRAS=${EXTRAS:-$CLUSTER_CACHE/extras-$(inputs extras "$HERE"/addons/go.*)}
+PROVIDER=${PROVIDER:-$CLUSTER_CACHE/provider-$(inputs provider "$HERE"/managed/go.* "$HERE"/managed/*/*.go)}
 IMAGES=${IMAGES:-$CLUSTER_CACHE/images-$(cat "$HERE"/{archive,images}.sh | digest)}
 FOLDERS=$HERE/../../engines
 # Prints the folder of a database's image. What the images of a database's policies share is in tests/image/ of its full policy.
@@ -45,7 +47,7 @@ else
   CGROUPS="cpu cpuacct cpuset memory devices freezer blkio pids systemd unified"  # hierarchies of cgroup v1, if mounted
   FREEZER=/sys/fs/cgroup/freezer/$CLUSTER OWN=
 fi
-export STATE CLUSTER_CACHE PATH="$BIN:$ADDONS:$EXTRAS:$PATH:/usr/sbin:/sbin" KUBECONFIG=$STATE/admin.kubeconfig
+export STATE CLUSTER_CACHE PATH="$BIN:$ADDONS:$EXTRAS:${MANAGED:+$PROVIDER:}$PATH:/usr/sbin:/sbin" KUBECONFIG=$STATE/admin.kubeconfig
 export KUBECACHEDIR=$STATE/kubectl-cache             # else kubectl uses responses that it cached from an earlier cluster at this address
 
 [[ $- != *e* ]] || trap 'echo "${0##*/}: line $LINENO failed: $BASH_COMMAND" >&2' ERR    # set -e alone would exit without a message

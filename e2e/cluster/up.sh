@@ -2,9 +2,10 @@
 # up.sh [--basic]: starts the cluster and waits until it is usable. Packages, binaries, images and nodes are only installed or built where they are missing.
 # With --basic, it has no metrics and no snapshots, whose programs take a while to compile. Without it, a cluster that is up gets them.
 set -euo pipefail; NEW_CLUSTER=1 asked=() basic=${1:-}
-for s in K8S_VERSION NODES NET POD_NET SVC_NET PROXY_MODE PROXY_SYNC NODE_GRACE; do [ -z "${!s:-}" ] || asked+=("$s=${!s}"); done
+for s in K8S_VERSION NODES NET POD_NET SVC_NET PROXY_MODE PROXY_SYNC NODE_GRACE MANAGED; do [ -z "${!s:-}" ] || asked+=("$s=${!s}"); done
 . "$(dirname "$0")/env.sh"
 unset NEW_CLUSTER
+[ -z "$MANAGED" ] || basic=--basic                   # its volumes have no snapshots
 need_root
 [ -e /sys/fs/cgroup/cgroup.controllers ] || { [ -d /sys/fs/cgroup/freezer ] && [ -d /sys/fs/cgroup/memory ]; } ||
   die "no cgroups at /sys/fs/cgroup, neither version 2 nor memory and freezer of version 1. The tests run on any other cluster too: set KUBECONFIG"
@@ -36,7 +37,7 @@ describe() {                                         # manifests...
     echo ---; sed -e "s|@NODE0_IP@|$(node_ip 0)|g" -e "s|@DNS_IP@|$DNS_IP|g" -e "s|@CA@|$(base64 -w0 "$PKI/ca.crt")|g" "$HERE/manifests/$m.yaml"
   done | kubectl apply -f - >>"$STATE/manifests.log" 2>&1
 }
-has_csi() { [ -x "$ADDONS/csi-hostpath" ]; }
+has_csi() { [ -z "$MANAGED" ] && [ -x "$ADDONS/csi-hostpath" ]; }
 # A cluster without the CSI driver has ten local volumes on each node. Each can be used once.
 local_volumes() {
   local node number folder
@@ -74,7 +75,7 @@ done
 # Three idle nodes took 263 MiB (images, etcd's preallocated log), about 90 each; the rest is for logs and the volumes of tests.
 need_space "$STATE" $((NODES * 100 + 200)) "$NODES nodes"
 warn_of_full_disk "$STATE"
-"$HERE/install.sh" || exit; say "Debian packages"
+"$HERE/install.sh" || exit; [ -z "$MANAGED" ] || "$HERE/install.sh" ipset || exit; say "Debian packages"
 "$HERE/build.sh" $basic || exit; say "binaries"
 "$HERE/images.sh" || exit; say "images"
 
@@ -97,6 +98,8 @@ drivers() { [ "$(kubectl get csinode "node-$1" -o jsonpath='{.spec.drivers[*].na
 [ -n "$basic" ] || extras & described=$!
 if has_csi; then
   until_ok describe dns storage
+elif [ -n "$MANAGED" ]; then
+  until_ok describe dns
 else
   until_ok describe dns
   local_volumes > "$STATE/local-volumes.yaml"
@@ -112,5 +115,6 @@ kubectl label node node-0 node-role.kubernetes.io/control-plane= >/dev/null    #
 until kubectl wait --for=condition=Ready node --all --timeout=5s >/dev/null 2>&1; do alive; done; say "all nodes Ready"
 until_ok kubectl get serviceaccount default
 for ((n = 0; n < NODES; n++)); do ! has_csi || until_ok drivers "$n"; done; wait $described
+[ -z "$MANAGED" ] || "$HERE/managed/add-ons.sh"
 touch "$STATE/up"; say "up: Kubernetes $K8S_VERSION"
 use_it

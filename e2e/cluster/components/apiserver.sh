@@ -1,7 +1,7 @@
 #!/bin/bash
 # Admission, authorization and aggregation as kubeadm sets them; etcd in plain text on this node's loopback.
 . "$(dirname "$0")/../env.sh"
-exec kube-apiserver --v=1 --profiling=false --feature-gates="$FEATURES" \
+exec kube-apiserver --v=1 --profiling=false --feature-gates="$FEATURES" ${MANAGED:+"--egress-selector-config-file=$HERE/managed/egress.yaml"} \
   --etcd-servers=http://127.0.0.1:2379 \
   --bind-address="$NODE_IP" --advertise-address="$NODE_IP" --secure-port=6443 \
   --tls-cert-file="$PKI/apiserver.crt" --tls-private-key-file="$PKI/apiserver.key" --client-ca-file="$PKI/ca.crt" \

@@ -38,5 +38,10 @@ if [ "$n" = 0 ]; then
   ( until [ -e "$STATE/extras" ]; do sleep 2; done; for c in metrics snapshot-controller csi-snapshotter; do respawn $c; done; wait ) &
 fi
 for c in containerd kubelet proxy; do respawn $c; done
-[ ! -x "$ADDONS/csi-hostpath" ] || respawn storage
+if [ -n "$MANAGED" ]; then
+  respawn network-policies
+  [ "$n" != 0 ] || respawn konnectivity
+elif [ -x "$ADDONS/csi-hostpath" ]; then
+  respawn storage
+fi
 while :; do wait -n || sleep 0.2; done               # bash as PID 1 reaps orphans, such as containerd's shims

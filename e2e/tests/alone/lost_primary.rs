@@ -30,7 +30,7 @@ async fn alone_node_postgres_loses_no_write_and_has_one_primary_when_the_node_of
 }
 
 /// The manifests, with members that must not share a node.
-fn one_member_on_each_node(manifests: &str) -> Outcome<String> {
+pub(crate) fn one_member_on_each_node(manifests: &str) -> Outcome<String> {
     let mut objects: Vec<Value> =
         serde_saphyr::from_multiple(manifests).map_err(|error| Failure::Unexpected(error.to_string()))?;
     for set in objects.iter_mut().filter(|object| object["kind"] == "StatefulSet") {
@@ -41,7 +41,7 @@ fn one_member_on_each_node(manifests: &str) -> Outcome<String> {
     Ok(objects.iter().map(|object| format!("---\n{object}\n")).collect())
 }
 
-async fn move_the_primary_to_a_worker(ns: &Namespace) -> Outcome {
+pub(crate) async fn move_the_primary_to_a_worker(ns: &Namespace) -> Outcome {
     let primary = ns.primary().await?;
     if node(&primary) == CONTROL_PLANE {
         eventually("the pod is evicted", async || ns.evict(&primary.name_any(), "", &json!({})).await?.ok()).await?;
@@ -101,7 +101,7 @@ async fn has_the_writes_of_the_stranded_clients(ns: &Namespace) -> Outcome {
 }
 
 /// The test is about the database. A guardian that loses a pod of its own at the same time would only make it slower.
-async fn move_the_guardian_away(ns: &Namespace, node: &str) -> Outcome {
+pub(crate) async fn move_the_guardian_away(ns: &Namespace, node: &str) -> Outcome {
     let kubectl = Kubectl { namespace: installation() };
     ns.kubectl.apply_objects(&[probe_policy()]).await?;
     kubectl.run(&["cordon", node]).await?.ok()?;

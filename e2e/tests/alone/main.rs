@@ -16,6 +16,7 @@ mod kubelet;
 mod large;
 mod leaving;
 mod lost_primary;
+mod managed;
 mod nodes;
 mod notifications;
 mod pages;

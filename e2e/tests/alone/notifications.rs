@@ -13,7 +13,7 @@ use serde_json::json;
 use crate::jobs::patiently;
 use crate::{ALONE, expect, policy_text};
 
-mod receiver;
+pub(crate) mod receiver;
 use receiver::Receiver;
 
 const DEPLOYMENT: &str = "deployment/guardian-controller";

@@ -16,9 +16,9 @@ use tokio_rustls::rustls::pki_types::PrivateKeyDer;
 type Result<T> = std::result::Result<T, Box<dyn Error + Send + Sync>>;
 
 /// It serves until it is dropped.
-pub(super) struct Receiver {
-    pub(super) address: SocketAddr,
-    pub(super) certificate: String,
+pub(crate) struct Receiver {
+    pub(crate) address: SocketAddr,
+    pub(crate) certificate: String,
     state: watch::Sender<State>,
     _server: JoinSet<()>,
 }
@@ -30,16 +30,16 @@ struct State {
 }
 
 impl Receiver {
-    pub(super) async fn start() -> Outcome<Self> {
+    pub(crate) async fn start() -> Outcome<Self> {
         Self::listen().await.map_err(|error| Failure::Unexpected(error.to_string()))
     }
 
-    pub(super) fn come_up(&self) {
+    pub(crate) fn come_up(&self) {
         self.state.send_modify(|state| state.is_up = true);
     }
 
     /// The status and the head of each request, and the body of those that were accepted.
-    pub(super) fn log(&self) -> String {
+    pub(crate) fn log(&self) -> String {
         self.state.borrow().log.clone()
     }
 

@@ -32,7 +32,12 @@ impl<'n> Bucket<'n> {
             "readinessProbe": probe, "resources": resources,
         });
         let spec = json!({"containers": [server], "terminationGracePeriodSeconds": 1});
-        let pod = [json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "s3"}, "spec": spec})];
+        let metadata = json!({"name": "s3", "labels": {"app": "s3"}});
+        let open = json!({"podSelector": {"matchLabels": metadata["labels"]}, "ingress": [{"ports": [{"port": 9000}]}]});
+        let pod = [
+            json!({"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": metadata, "spec": open}),
+            json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}),
+        ];
         guardian_e2e::eventually("the namespace accepts pods", async || ns.kubectl.apply_objects(&pod).await).await?;
         let ip = ns.ready("s3").await?.status.and_then(|status| status.pod_ip).unwrap_or_default();
         let variables = json!({
