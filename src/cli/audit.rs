@@ -60,7 +60,7 @@ pub(super) struct Args {
     output: Output,
 }
 
-/// The reasons of all decisions, in the order of `docs/commands.md`.
+/// The reasons of all decisions, which `docs/commands.md` explains.
 const REASONS: &str = "\
     Injected, AlreadyInjected, PinnedByRecord, Restored, Removed, TemplateUnchanged, NoPolicy, NotApplicable, NotOurs, \
     Terminating, Unreadable, ValidPolicy, InvalidPolicy, NotApproved, NotAnswered, NotRecorded, AwaitsApproval, \

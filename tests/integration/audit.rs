@@ -79,11 +79,10 @@ fn a_search_without_a_result_says_so() {
 
     let done = guardian(&["audit", "-f", "-", "--reason", "Deletiondenied"], &log());
     assert_eq!(done.code, Some(0));
-    let page = include_str!("../../docs/commands.md");
-    let row = page.lines().find(|line| line.starts_with("| `reason` |")).expect("the row of the reasons");
-    let reasons: Vec<&str> = row.split('`').skip(3).step_by(2).collect();
-    let told = format!("no decisions found: Deletiondenied is none of the reasons {}\n", reasons.join(", "));
-    assert!(done.stderr.contains(&told), "{}", done.stderr);
+    let (_, told) = done.stderr.split_once("no decisions found: Deletiondenied is none of the reasons ").expect("a hint");
+    let mut told: Vec<&str> = told.lines().next().unwrap_or_default().split(", ").collect();
+    told.sort_unstable();
+    assert_eq!(told, Vec::from_iter(super::docs::audit_reasons()));
 }
 
 #[test]

@@ -22,12 +22,18 @@ fn variants(source: &str, name: &str) -> BTreeSet<String> {
     body.lines().filter_map(|line| line.trim().strip_suffix(',')).map(str::to_owned).collect()
 }
 
+/// The reasons of the audit trail, from the first column of their table.
+pub(super) fn audit_reasons() -> BTreeSet<String> {
+    let page = read("docs/commands.md");
+    let (_, table) = page.split_once("| reasons | meaning |\n|---|---|\n").expect("the table of the reasons");
+    let cells = table.lines().map_while(|row| row.strip_prefix("| ")?.split(" | ").next());
+    cells.flat_map(|cell| cell.split('`').skip(1).step_by(2)).map(str::to_owned).collect()
+}
+
 #[test]
 fn every_reason_of_the_audit_trail_and_every_verdict_is_documented() {
     let page = read("docs/commands.md");
-    let row = page.lines().find(|line| line.starts_with("| `reason` |")).expect("the row of the reasons");
-    let reasons: BTreeSet<String> = row.split('`').skip(3).step_by(2).map(str::to_owned).collect();
-    assert_eq!(reasons, variants("crates/core/src/admission/verdict.rs", "Reason"));
+    assert_eq!(audit_reasons(), variants("crates/core/src/admission/verdict.rs", "Reason"));
     let section = page.split("\n## ").find(|section| section.starts_with("Verdicts")).expect("the section");
     let rows = section.lines().filter_map(|line| line.strip_prefix("| `")?.split('`').next());
     assert_eq!(rows.map(str::to_owned).collect::<BTreeSet<_>>(), variants("crates/core/src/ledger/history.rs", "Verdict"));

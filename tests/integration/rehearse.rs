@@ -44,8 +44,8 @@ fn json_and_yaml_are_one_document_whose_keys_are_documented() {
     assert_eq!(starts, [1000, 3500, 8000, 16500], "with the doubled pauses of the policy's backoff");
 
     let operations = page("docs/commands.md");
-    let row = operations.lines().find(|line| line.starts_with("| `simulate` |")).expect("a row");
-    let documented: BTreeSet<&str> = row.split('`').skip(1).step_by(2).map(|word| word.trim_end_matches("[]")).collect();
+    let rows: String = operations.lines().filter(|line| line.starts_with("| `simulate`")).collect();
+    let documented: BTreeSet<&str> = rows.split('`').skip(1).step_by(2).map(|word| word.trim_end_matches("[]")).collect();
     let held = guardian(
         &["rehearse", "-f", "examples/redis-failover", "--scenario", "drain", "--pod", "0", "--pod", "1", "-o", "json"],
         "",
