@@ -88,7 +88,7 @@ sampled stage stand-ins 40 - 'e2e/suite.sh stand-ins' e2e/tests/cluster/stand_in
 stage admission      120 -      'e2e/suite.sh admission' "$harness" e2e/tests/cluster docs/metrics.md \
   crates/core/src/admission crates/core/src/checks crates/core/src/policy crates/webhook crates/cluster webhook-certs manifests
 stage commands       120 -      'e2e/suite.sh commands' "$harness" e2e/tests/cluster "$tasks" \
-  src/cli "$operations" 'crates/core/src/known*' 'crates/core/src/request*' docs "$redis"
+  src/cli "$operations" 'crates/core/src/known*' 'crates/core/src/request*' docs README.md "$redis"
 stage connections    100 -      'e2e/suite.sh connections' "$harness" 'e2e/tests/cluster/connections*' 'src/plumbing/connection*' \
   crates/cluster/src/exec.rs src/ops/history.rs src/ops/audit
 stage strategies      90 -      'e2e/suite.sh strategies' "$harness" e2e/tests/cluster/strategies.rs e2e/cluster/kubernetes \

@@ -1,6 +1,6 @@
 #!/bin/bash
 # build.sh DIRECTORY: writes the files of a release for this machine's architecture, or for ARCH, to DIRECTORY. The same programs give the same bytes.
-# Files of another architecture or of macos.sh that are there already get into the krew manifest and the checksums too.
+# Files of another architecture that are there already get into the krew manifest and the checksums too.
 # URL is the address of the directory in which the files will be published, for the krew manifest.
 # PUBLISHED is the image as REPOSITORY:TAG@DIGEST, which the command, the chart and install.yaml then name.
 set -euo pipefail; cd "$(dirname "$0")/.."
@@ -45,12 +45,10 @@ cargo tree --locked --package stateful-guardian --edges normal --target x86_64-u
 cd "$dist"
 {
   sed "s/VERSION/v$version/" "$OLDPWD/release/krew.yaml"
-  for archive in "stateful-guardian-$version-"{linux,darwin}-*.tar.gz; do
-    [ -e "$archive" ] || continue
+  for archive in "stateful-guardian-$version-linux-"*.tar.gz; do
     of=${archive%.tar.gz}
-    of=${of#"stateful-guardian-$version-"}
     cat <<PLATFORM
-  - selector: {matchLabels: {os: ${of%-*}, arch: ${of##*-}}}
+  - selector: {matchLabels: {os: linux, arch: ${of##*-}}}
     uri: ${URL:+${URL%/}/}$archive
     sha256: $(sha256sum < "$archive" | cut -d' ' -f1)
     files:

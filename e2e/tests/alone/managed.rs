@@ -122,13 +122,13 @@ async fn back_up_while_the_agent_restarts(ns: &Namespace, bucket: &Bucket<'_>) -
     let (name, home) = (&ns.name, &bucket.ns.name);
     let flags = "--network-policies --egress-ports 9000 --rate-limit 1M";
     typed(&format!(
-        "guardian backup schedule -n {name} postgres --secret {home}/restic {flags} | kubectl apply -f - > /dev/null"
+        "guardian backup schedule -n {name} postgres --secret {home}/restic {flags} | kubectl apply -f - &> /dev/null"
     ))
     .await?
     .ok()?;
     let before = bucket.count().await?;
     typed(&format!("kubectl -n {home} create job cut --from=cronjob/{name}-postgres-backup")).await?.ok()?;
-    let dumps = "select count(*) from pg_stat_activity where query like 'COPY public.orders%'";
+    let dumps = "select count(*) from pg_stat_activity where query like 'COPY %orders%'";
     eventually("the dump runs", async || expect(sql(ns, "postgres-0", dumps).await?.trim() == "1", "no COPY")).await?;
     typed("kubectl -n kube-system delete pod -l k8s-app=konnectivity-agent").await?.ok()?;
     typed(&format!("kubectl -n {home} wait job cut --for=condition=Complete --timeout=600s")).await?.ok()?;

@@ -7,6 +7,8 @@ use guardian_e2e::{Done, Failure, Kubectl, Namespace, Outcome, eventually, examp
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::json;
 
+use crate::reader::Reader;
+
 /// The commands of a page, each in one line, and without what follows them in a pipe or a comment.
 fn commands(page: &str) -> Vec<String> {
     let own = |line: String| line.replace("\\\n", "").split(" | ").next()?.split("  #").next().map(str::to_owned);
@@ -32,6 +34,38 @@ async fn install_prints_what_kustomize_makes_of_the_overlay() -> Outcome {
     Ok(())
 }
 
+#[tokio::test]
+async fn the_core_use_in_the_readme_works_as_written() -> Outcome {
+    let page = read("README.md")?;
+    let section = page.split("\n## ").find(|section| section.starts_with("How you use it")).expect("the section");
+    // The user's name depends on the cluster. A kubelet does not always learn that a container was killed for its memory.
+    let text = section
+        .replace("examples/", &root().join("examples/").display().to_string())
+        .replace(" admin ", " ... ")
+        .replace("(OOMKilled):", "...")
+        .replace("code 137", "code ...")
+        .replace("OOMKilled", "...")
+        .replace("guardian unguard", "guardian unguard --yes");
+    let (guarded, leaving) = text.split_once("**To [leave]").expect("the way out");
+    namespace::not_enabled("readme", async |ns| {
+        let reader = Reader::new(ns)?;
+        reader.save_files(section)?;
+        reader.follow_text(guarded).await?;
+        eventually("the replica follows again", async || follows(ns, "redis-sts-1").await).await?;
+        reader.follow_text(leaving).await?;
+        assert!(!guardian_e2e::is_guarded(&ns.kubectl.get("statefulset", "redis-sts").await?));
+        Ok(())
+    })
+    .await
+}
+
+async fn follows(ns: &Namespace, pod: &str) -> Outcome {
+    match ns.kubectl.exec(pod, &["redis-cli", "info", "replication"]).await? {
+        info if info.contains("master_link_status:up") => Ok(()),
+        info => Err(Failure::Unexpected(info)),
+    }
+}
+
 /// Runs a command of a page in the test's namespace.
 async fn as_written(ns: &Namespace, command: &str) -> Outcome<Done> {
     let examples = root().join("examples/").display().to_string();
@@ -47,16 +81,20 @@ async fn as_written(ns: &Namespace, command: &str) -> Outcome<Done> {
 #[tokio::test]
 async fn a_database_that_already_runs_comes_under_a_policy_as_written() -> Outcome {
     let steps = commands(&read("docs/databases.md")?);
-    assert!(steps.len() >= 10, "{steps:?}");
+    assert!(steps.len() >= 9, "{steps:?}");
     let folder = tempfile::tempdir().map_err(|error| Failure::Run("a folder".to_owned(), error))?;
     let at = |name: &str| folder.path().join(name).display().to_string();
     let save = |name: &str, text: &str| fs::write(at(name), text).map_err(|error| Failure::Run(at(name), error));
     namespace::not_enabled("runs-already", async |ns| {
-        save("statefulset.yaml", &read("examples/redis/statefulset.yaml")?.replace("redis-sts", "redis"))?;
-        ns.priority_class().await?;
+        save("statefulset.yaml", &read("examples/redis-failover/statefulset.yaml")?.replace("redis-sts", "redis"))?;
         ns.kubectl.run(&["apply", "-f", &at("statefulset.yaml")]).await?.ok()?;
-        ns.ready("redis-1").await?;
-        ns.kubectl.exec("redis-0", &["redis-cli", "set", "order", "7"]).await?;
+        ns.ready("redis-0").await?;
+        for replica in ["redis-1", "redis-2"] {
+            ns.ready(replica).await?;
+            ns.kubectl.exec(replica, &["redis-cli", "replicaof", "redis-0.redis-service", "6379"]).await?;
+            eventually("the replica follows", async || follows(ns, replica).await).await?;
+        }
+        assert_eq!(ns.kubectl.exec("redis-0", &["redis-cli", "set", "order", "7"]).await?, "OK\n");
         let pods = ns.api::<Pod>();
         let before = [pods.get("redis-0").await?, pods.get("redis-1").await?];
         for step in steps {
@@ -72,14 +110,13 @@ async fn a_database_that_already_runs_comes_under_a_policy_as_written() -> Outco
             ns.replaced(pod).await?;
         }
         ns.settled("redis").await?;
-        eventually("its replica follows", async || {
-            match ns.kubectl.exec("redis-1", &["redis-cli", "info", "replication"]).await? {
-                info if info.contains("master_link_status:up") => Ok(()),
-                info => Err(Failure::Unexpected(info)),
+        let primary = ns.primary().await?.metadata.name;
+        for pod in ["redis-0", "redis-1", "redis-2"] {
+            if primary.as_deref() != Some(pod) {
+                eventually("the replica follows", async || follows(ns, pod).await).await?;
             }
-        })
-        .await?;
-        assert_eq!(ns.kubectl.exec("redis-1", &["redis-cli", "get", "order"]).await?, "7\n");
+            assert_eq!(ns.kubectl.exec(pod, &["redis-cli", "get", "order"]).await?, "7\n");
+        }
         Ok(())
     })
     .await

@@ -24,7 +24,7 @@ impl<'a> Reader<'a> {
         fs::write(self.directory.path().join(name), text).map_err(|error| Failure::Run(format!("writing {name}"), error))
     }
 
-    fn save_files(&self, page: &str) -> Outcome {
+    pub(crate) fn save_files(&self, page: &str) -> Outcome {
         files(page).try_for_each(|(name, text)| self.save(name, text))
     }
 
@@ -42,7 +42,10 @@ impl<'a> Reader<'a> {
             }
             step.command.insert_str(0, &exports);
             // A reader is slower than the cluster, so commands that only look may be repeated.
-            if ["guardian status ", " get ", "--dry-run=server"].iter().any(|words| step.command.contains(words)) {
+            if ["guardian status ", "guardian history ", " get ", "--dry-run=server"]
+                .iter()
+                .any(|words| step.command.contains(words))
+            {
                 eventually(&step.command, async || self.take(&step).await).await?;
             } else {
                 self.take(&step).await?;
@@ -62,7 +65,8 @@ impl<'a> Reader<'a> {
         let command = command.replace("guardian migrate -n", "guardian migrate --skip-isolation-test -n");
         let done = shell_within(self.directory.path(), &format!("set -eo pipefail\n{command}"), COMMAND_TIME).await?;
         let printed = format!("{}\n{}", done.stdout, done.stderr).replace(name, "shop");
-        let should_succeed = !step.output.iter().any(|line| line.to_lowercase().starts_with("error"));
+        let shows_failure = |line: &String| line.to_lowercase().starts_with("error") || line.starts_with("command terminated");
+        let should_succeed = !step.output.iter().any(shows_failure);
         if (done.code == Some(0)) == should_succeed && step.matches(&printed) {
             return Ok(());
         }

@@ -120,8 +120,8 @@ rules! {
          excludes it."
         "Write the annotation into metadata.annotations of the StatefulSet, or remove what has no effect."
     SEVERAL_POLICIES "several-policies" Warning
-        "Several policies select the StatefulSet. Only the first by name applies, so adding another policy can change which one \
-         it is."
+        "Several policies select the StatefulSet. One that names it in `statefulSets` applies, and otherwise the first by name. \
+         So adding another policy can change which one it is."
         "Make the selectors disjoint, or name one policy in the annotation stateful-guardian.io/policy of the StatefulSet."
     MISSING_CONTAINER "missing-container" Error
         "The policy names a container that the pod template does not have. If `container`, `init`, `join`, `rejoin` or `preStop` \

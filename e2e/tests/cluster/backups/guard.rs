@@ -70,7 +70,9 @@ async fn getting_started_works_as_written() -> Outcome {
                 .replace("examples/", &root().join("examples/").display().to_string())
                 .replace("$ guardian guard", "$ guardian guard --yes")
                 .replace("-n backups", &format!("-n {home}"))
-                .replace("backups/bucket", &format!("{home}/bucket --skip-isolation-test"));
+                // The test's bucket already has a Secret with the page's name.
+                .replace("generic restic", "generic bucket")
+                .replace("backups/restic", &format!("{home}/bucket --skip-isolation-test"));
             let followed = reader.follow_text(&text).await;
             let schedule = format!("guardian backup schedule -n shop {SET} --secret {home}/bucket");
             followed.and(reader.run(&format!("{schedule} | kubectl delete --wait=false -f -")).await)
