@@ -109,7 +109,7 @@ async fn single_server(ns: &Namespace, bucket: &Bucket<'_>) -> Outcome {
     let digest = sql(ns, "postgres-0", DIGEST).await?;
     back_up_while_the_agent_restarts(ns, bucket).await?;
     sql(ns, "postgres-0", "delete from orders where id < 20000").await?;
-    typed(&format!("guardian restore dump {set} --secret {secret} --replace --yes")).await?.ok()?;
+    typed(&format!("guardian restore dump {set} --secret {secret} --backup latest --replace --yes")).await?.ok()?;
     assert_eq!(sql(ns, "postgres-0", DIGEST).await?, digest);
 
     typed(&format!("guardian unguard {set} --yes")).await?.ok()?;
@@ -132,7 +132,8 @@ async fn back_up_while_the_agent_restarts(ns: &Namespace, bucket: &Bucket<'_>) -
     eventually("the dump runs", async || expect(sql(ns, "postgres-0", dumps).await?.trim() == "1", "no COPY")).await?;
     typed("kubectl -n kube-system delete pod -l k8s-app=konnectivity-agent").await?.ok()?;
     typed(&format!("kubectl -n {home} wait job cut --for=condition=Complete --timeout=600s")).await?.ok()?;
-    typed(&format!("kubectl -n {home} logs -l job-name=cut -c restic --prefix --tail=20")).await?.ok()?;
+    let attempts = typed(&format!("kubectl -n {home} logs -l job-name=cut -c restic --prefix --tail=20")).await?.ok()?;
+    assert!(attempts.stdout.contains("the connection was lost"), "{attempts:?}");
     assert_eq!(bucket.count().await?, before + 1);
     Ok(())
 }
