@@ -1,6 +1,6 @@
 #!/bin/bash
-# Publishes this tree to a registry on loopback with a throwaway key, verifies it, installs it from there in a cluster of its own, and guards a
-# database. It needs root. ARCHS is as for push.sh.
+# Publishes this tree to a registry on loopback with a throwaway key, verifies it, installs it from there in a cluster of its own, and guards and
+# restores a database. It needs root. ARCHS is as for push.sh.
 set -Eeuo pipefail
 cd "$(dirname "$0")/.."
 # shellcheck source=cross.sh
@@ -8,7 +8,7 @@ cd "$(dirname "$0")/.."
 release/tools.sh
 e2e/cluster/install.sh docker-registry
 work=$(mktemp -d) registries=() port=$((20000 + $$ % 10000))
-export STATE=$work/cluster CLUSTER=release NET=10.97.0 POD_NET=10.242 SVC_NET=10.94 NODES=1
+export STATE=$work/cluster CLUSTER=release NET=10.93.0 POD_NET=10.241 SVC_NET=10.92 NODES=1
 trap 'kill "${registries[@]}"; [ ! -d "$STATE" ] || e2e/cluster/down.sh; rm -rf "$work"' EXIT
 trap 'echo "test-publication.sh: line $LINENO failed: $BASH_COMMAND" >&2' ERR
 say() { printf '\n%5d s  %s\n' $SECONDS "$*"; }
@@ -84,4 +84,15 @@ kubectl -n shop rollout status statefulset postgres --timeout=300s
 guardian guard -n shop postgres --yes
 [ "$(kubectl -n shop get pod postgres-0 -o jsonpath='{.status.initContainerStatuses[0].imageID}')" = "$image@${pinned#*@}" ]
 guardian status -n shop postgres | grep Guarded
+
+say "the released command restores it to a moment, for which it runs in the pod too"
+e2e/restic/install.sh
+export RESTIC_REPOSITORY=$work/repository RESTIC_CACHE_DIR=$work/cache RESTIC_PASSWORD=throwaway
+sql() { kubectl -n shop exec postgres-0 -c postgres -- psql -XAt -U shop -c "$1"; }
+restic init > /dev/null
+guardian backup base -n shop postgres
+sql 'create table orders as select generate_series(1, 1000) as id'
+guardian restore time -n shop postgres --to-time latest --replace --yes 2>&1 | tee "$work/restored"
+grep 'go directly' "$work/restored" > /dev/null
+[ "$(sql 'select count(*) from orders')" = 1000 ]
 say "passed"

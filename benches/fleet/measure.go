@@ -22,7 +22,7 @@ import (
 const ticksPerSecond = 100
 
 // dispatched matches the controller's requests.
-var dispatched = regexp.MustCompile(`(?m)^apiserver_flowcontrol_dispatched_requests_total\{.*flow_schema="fleet".*\} (\S+)$`)
+var dispatched = regexp.MustCompile(`(?m)^apiserver_flowcontrol_dispatched_requests_total\{.*flow_schema="fleet(?:-lists)?".*\} (\S+)$`)
 
 // process is the controller's process on this machine.
 type process struct{ pid int }

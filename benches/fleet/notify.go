@@ -17,9 +17,8 @@ import (
 
 const notifySecret = "fleet-notify"
 
-// listed matches the list requests of all clients for the kinds of objects that the notifications read.
-var listed = regexp.MustCompile(
-	`(?m)^apiserver_request_total\{.*resource="(?:statefulsets|pods|configmaps|services|namespaces|events|priorityclasses)".*verb="LIST".*\} (\S+)$`)
+// listed matches the controller's list requests.
+var listed = regexp.MustCompile(`(?m)^apiserver_flowcontrol_dispatched_requests_total\{.*flow_schema="fleet-lists".*\} (\S+)$`)
 
 // turnNotificationsOn serves a receiver, and restarts the controller with its address. The channel gets the body of each message.
 func (f *fleet) turnNotificationsOn(ctx context.Context) (<-chan string, error) {
@@ -83,7 +82,7 @@ func (f *fleet) measureNotifications(ctx context.Context, controller process, me
 		}
 		took = append(took, one)
 	}
-	f.say("fleet/notify sets=%d idle_lists=%.0f kills=%d to_message %s", f.sets, after-before, len(took), spread(took))
+	f.say("fleet/notify sets=%d earlier_lists=%.0f idle_lists=%.0f kills=%d to_message %s", f.sets, before, after-before, len(took), spread(took))
 	return nil
 }
 

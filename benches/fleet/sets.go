@@ -111,14 +111,21 @@ func (f *fleet) makeSet(ctx context.Context, n int) error {
 	return err
 }
 
-// countRequests gives the controller's requests a FlowSchema of their own, with the priority level that they have anyway, so that the
-// API server counts them separately.
+// countRequests gives the controller's lists and its other requests a FlowSchema each, with the priority level that they have anyway,
+// so that the API server counts them separately.
 func (f *fleet) countRequests(ctx context.Context) error {
+	if err := f.addFlowSchema(ctx, "fleet-lists", 499, "list"); err != nil {
+		return err
+	}
+	return f.addFlowSchema(ctx, "fleet", 500, rbac.VerbAll)
+}
+
+func (f *fleet) addFlowSchema(ctx context.Context, name string, precedence int32, verb string) error {
 	flow := &flowcontrol.FlowSchema{
-		ObjectMeta: meta.ObjectMeta{Name: "fleet", Labels: map[string]string{label: "flow"}},
+		ObjectMeta: meta.ObjectMeta{Name: name, Labels: map[string]string{label: "flow"}},
 		Spec: flowcontrol.FlowSchemaSpec{
 			PriorityLevelConfiguration: flowcontrol.PriorityLevelConfigurationReference{Name: "workload-low"},
-			MatchingPrecedence:         500,
+			MatchingPrecedence:         precedence,
 			DistinguisherMethod:        &flowcontrol.FlowDistinguisherMethod{Type: flowcontrol.FlowDistinguisherMethodByUserType},
 			Rules: []flowcontrol.PolicyRulesWithSubjects{{
 				Subjects: []flowcontrol.Subject{{
@@ -126,7 +133,7 @@ func (f *fleet) countRequests(ctx context.Context) error {
 					ServiceAccount: &flowcontrol.ServiceAccountSubject{Namespace: installation, Name: account},
 				}},
 				ResourceRules: []flowcontrol.ResourcePolicyRule{{
-					Verbs: []string{rbac.VerbAll}, APIGroups: []string{rbac.APIGroupAll}, Resources: []string{rbac.ResourceAll},
+					Verbs: []string{verb}, APIGroups: []string{rbac.APIGroupAll}, Resources: []string{rbac.ResourceAll},
 					ClusterScope: true, Namespaces: []string{flowcontrol.NamespaceEvery},
 				}},
 			}},

@@ -50,7 +50,7 @@ notifications:
 networkPolicies:
   enabled: false
   egressPorts: []               # further TCP ports, as for a chat or a proxy
-  # Admits only the API servers to the webhook: their address ranges, or [konnectivity]. The agents of Konnectivity, as on GKE and AKS, are
+  # Admits only the API servers to the webhook: their address ranges, or [konnectivity]. The pods konnectivity-agent in kube-system are
   # always admitted. A missing range turns all refusals off, so run `guardian check` afterwards.
   apiServers: []
 

@@ -17,7 +17,7 @@ use crate::plumbing::failure::Failure;
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   guardian install | kubectl apply -f -
-  guardian install --network-policies --api-servers konnectivity | kubectl apply -f -
+  guardian install --network-policies | kubectl apply -f -
   guardian install --image registry.example.com/stateful-guardian:0.4.0 -n guardian > guardian.yaml")]
 pub(super) struct Args {
     /// The guardian's image, as the nodes can pull it (default: the one that was published with this command)
@@ -31,8 +31,8 @@ pub(super) struct Args {
     notify_secret: Option<String>,
     #[command(flatten)]
     network: NetworkFlags,
-    /// Admit only the API servers to the webhook: their address ranges, or `konnectivity`. The agents of Konnectivity, as on GKE and AKS,
-    /// are always admitted. A missing range turns all refusals off, so run `guardian check` afterwards
+    /// Admit only the API servers to the webhook: their address ranges, or `konnectivity`. The pods `konnectivity-agent` in
+    /// kube-system are always admitted. A missing range turns all refusals off, so run `guardian check` afterwards
     #[arg(long, value_name = "CIDRS", value_delimiter = ',', value_parser = api_server, requires = "network_policies")]
     api_servers: Option<Vec<String>>,
 }

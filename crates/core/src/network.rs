@@ -28,6 +28,15 @@ pub fn to_ports(ports: &[u16]) -> Option<Value> {
     (!ports.is_empty()).then(|| json!({"ports": Vec::from_iter(entries)}))
 }
 
+/// The egress rule for the servers on a node from which a pod gets the credentials of its cloud: the instance metadata, GKE's Workload
+/// Identity, and the Pod Identity of EKS.
+#[must_use]
+pub fn to_cloud_credentials() -> Value {
+    let servers =
+        ["169.254.169.254/32", "169.254.169.252/32", "169.254.170.23/32"].map(|range| json!({"ipBlock": {"cidr": range}}));
+    json!({"to": servers, "ports": [{"port": 80, "protocol": "TCP"}, {"port": 988, "protocol": "TCP"}]})
+}
+
 /// The ingress peers that stand for the API servers: these address ranges, and the Konnectivity agents through which GKE and AKS call.
 #[must_use]
 pub fn api_servers(ranges: &[String]) -> Vec<Value> {

@@ -1,6 +1,6 @@
 //! Jobs and CronJobs.
 
-use crate::PodSpec;
+use crate::{PodSpec, Texts};
 
 models! {
     /// A Job.
@@ -11,6 +11,7 @@ models! {
         schedule: &str = "/spec/schedule";
         time_zone: Option<&str> = "/spec/timeZone";
         is_suspended: bool = "/spec/suspend";
+        pod_labels: Texts = "/spec/jobTemplate/spec/template/metadata/labels";
         pod_spec, pod_spec_mut: &PodSpec = "/spec/jobTemplate/spec/template/spec";
     }
 }

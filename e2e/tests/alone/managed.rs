@@ -35,6 +35,8 @@ async fn alone_a_new_user_gets_from_install_to_unguard_although_all_traffic_is_d
             namespace::not_enabled_within("shop", WITHIN, async |ns| single_server(ns, bucket).await).await
         })
         .await?;
+        // Its members replicate in a namespace that it creates.
+        typed("guardian drill -f examples/redis-basic --incident crash:primary").await?.ok()?;
         namespace::enabled_within("failover", WITHIN, async |ns| fail_over(ns, &receiver).await).await
     };
     tokio::select! {

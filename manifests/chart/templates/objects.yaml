@@ -16,6 +16,9 @@ values change, so the two installations cannot differ by accident.
 {{- $files = append $files "components/agent-monitor/agent-monitor.yaml" }}
 {{- end }}
 {{- if (.Values.networkPolicies).enabled }}
+{{- if and .Values.networkPolicies.apiServers .Values.webhook.hostNetwork.enabled }}
+{{- fail "networkPolicies.apiServers would protect nothing, because NetworkPolicies do not apply to a webhook in the host network. Remove it, and use the nodes' firewall" }}
+{{- end }}
 {{- $files = append $files "components/network-policies/network-policies.yaml" }}
 {{- end }}
 {{- range $files }}

@@ -63,7 +63,7 @@ pub(super) async fn cut_off(cluster: &Cluster, worker: &Worker) -> Option<String
 async fn refusal(cluster: &Cluster, worker: &Worker) -> Option<String> {
     // Its own ServiceAccount does not exist yet.
     let spec = PodSpec { service_account_name: None, ..worker.pod() };
-    let metadata = ObjectMeta { generate_name: Some("guardian-".to_owned()), ..ObjectMeta::default() };
+    let metadata = ObjectMeta { generate_name: Some("guardian-".to_owned()), ..worker.pod_metadata() };
     let pod = v1::Pod { metadata, spec: Some(spec), status: None };
     let pods = cluster.api_for::<Pod>(&worker.namespace);
     let dry_run = PostParams { dry_run: true, ..PostParams::default() };

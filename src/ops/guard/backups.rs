@@ -2,6 +2,7 @@
 
 use guardian_core::backup::steps::{BACKUP, PROOF};
 use guardian_core::backup::{DUMP, rescheduling};
+use guardian_core::names;
 use guardian_objects::Object;
 use k8s_openapi::api::batch::v1::CronJob;
 use k8s_openapi::api::core::v1::Secret;
@@ -95,6 +96,11 @@ async fn corrections(Member { set, policy, .. }: &Member, wanted: &Schedule) -> 
         && rescheduling::may_guard_correct(&stored, &manifests)
     {
         return Ok(manifests);
+    }
+    if wanted.egress_ports.is_some() && stored.iter().any(|cron_job| cron_job.annotation(names::EGRESS_PORTS).is_none()) {
+        return Err(
+            format!("{} already has backups without a NetworkPolicy, so nothing was changed{OTHER_FLAGS}", set.name()).into()
+        );
     }
     match other_secret {
         Some(used) => {

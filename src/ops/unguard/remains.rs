@@ -34,7 +34,7 @@ pub(super) async fn after_ending_backups(member: &Member) -> Vec<String> {
     }
     if !manifests.is_empty() {
         remains.push(
-            "Its backups, which you can restore as docs/without-the-guardian.md shows. The ServiceAccounts, the permissions and the namespace \
+            "Its backups, which you can restore as docs/without-the-guardian.md shows. The ServiceAccounts, the permissions, any NetworkPolicy and the namespace \
              from `guardian backup schedule` remain too, until you delete those manifests, also in Git."
                 .to_owned(),
         );

@@ -154,10 +154,17 @@ impl Worker {
     }
 
     fn job_spec(&self, retries: i32) -> JobSpec {
-        let metadata =
-            ObjectMeta { labels: Some(self.labels()), annotations: Some(entries(NO_CONSOLIDATION)), ..ObjectMeta::default() };
-        let template = PodTemplateSpec { metadata: Some(metadata), spec: Some(self.pod()) };
+        let template = PodTemplateSpec { metadata: Some(self.pod_metadata()), spec: Some(self.pod()) };
         JobSpec { backoff_limit: Some(retries), template, ..JobSpec::default() }
+    }
+
+    /// The `metadata` of the pod. Archiving the WAL takes seconds and is repeated soon, so it is not protected from an eviction. GKE
+    /// Autopilot would start a node for each such pod.
+    #[must_use]
+    pub fn pod_metadata(&self) -> ObjectMeta {
+        let archives_wal = matches!(self.arguments.as_slice(), [command, verb, ..] if command == "backup" && verb == "log");
+        let annotations = (!archives_wal).then(|| entries(NO_CONSOLIDATION));
+        ObjectMeta { labels: Some(self.labels()), annotations, ..ObjectMeta::default() }
     }
 
     /// The labels of the pod. All Jobs with the same Secret have the same ones, because they connect to the same repository.
@@ -167,11 +174,12 @@ impl Worker {
         entries([(names::JOB_FOR, repository.as_str())])
     }
 
-    /// Lets the pods with these labels reach DNS, the API server, HTTPS, and the further ports.
+    /// Lets the pods with these labels reach DNS, the API server, HTTPS, the further ports, and the credentials for a bucket in their cloud.
     #[must_use]
     pub fn network_policy(&self, further_ports: &[u16]) -> NetworkPolicy {
         let ports = [&network::HTTPS_AND_API_SERVERS, further_ports].concat();
-        let egress = Vec::from_iter([network::to_dns()].into_iter().chain(network::to_ports(&ports)));
+        let credentials = self.restic.as_ref().map(|_| network::to_cloud_credentials());
+        let egress = Vec::from_iter([Some(network::to_dns()), network::to_ports(&ports), credentials].into_iter().flatten());
         NetworkPolicy::from_json(json!({
             "apiVersion": "networking.k8s.io/v1",
             "kind": "NetworkPolicy",
@@ -268,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn every_job_is_protected_from_consolidation_and_selected_by_the_network_policy_of_its_secret() {
+    fn a_long_job_is_protected_from_consolidation_and_selected_by_the_network_policy_of_its_secret() {
         let long = "s".repeat(253);
         for worker in [None, restic("bucket", 0), restic(&long, 0)].map(worker) {
             let job = json!(worker.job())["spec"]["template"].take();
@@ -280,6 +288,8 @@ mod tests {
             assert_eq!(json!(worker.network_policy(&[]))["spec"]["podSelector"]["matchLabels"], job["metadata"]["labels"]);
             assert!(worker.labels().values().all(|value| value.len() <= 63));
         }
+        let archiving = Worker { arguments: vec!["backup".to_owned(), "log".to_owned()], ..worker(None) };
+        assert_eq!(archiving.pod_metadata().annotations, None);
         assert_ne!(worker(restic("bucket", 0)).labels(), worker(restic("other", 0)).labels());
     }
 

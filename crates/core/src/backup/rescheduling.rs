@@ -125,7 +125,9 @@ fn flags_of_step(cron_job: &CronJob) -> Vec<String> {
                 format!("--memory={}", limit("memory")),
                 format!("--cpu={}", limit("cpu")),
             ];
-            let storage = worker.resources().request(EPHEMERAL_STORAGE).and_then(Value::as_str);
+            // Version 0.3.0 has set no label and no request. Without the request, a later CronJob must not get one.
+            let no_request = cron_job.pod_labels().contains_key(names::JOB_FOR).then_some("0");
+            let storage = worker.resources().request(EPHEMERAL_STORAGE).and_then(Value::as_str).or(no_request);
             own.chain(of_manifest).chain(storage.map(|size| format!("--ephemeral-storage={size}"))).collect()
         }
         // The image is that of the present installation.
@@ -155,6 +157,15 @@ mod tests {
             "metadata": {"namespace": namespace, "name": "db-proof", "managedFields": writers},
             "spec": {"jobTemplate": {"spec": {"template": pod}}},
         }))
+    }
+
+    #[test]
+    fn a_job_without_a_request_for_storage_keeps_that_unless_an_earlier_version_has_written_it() {
+        for (labels, is_kept) in [(json!({}), false), (json!({names::JOB_FOR: "restic-secret"}), true)] {
+            let pod = json!({"metadata": {"labels": labels}, "spec": {"containers": [{"args": ["backup", "create", "db"]}]}});
+            let cron_job = CronJob::from_json(json!({"spec": {"jobTemplate": {"spec": {"template": pod}}}}));
+            assert_eq!(flags(&[cron_job]).contains(&"--ephemeral-storage=0".to_owned()), is_kept);
+        }
     }
 
     #[test]

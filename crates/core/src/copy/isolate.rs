@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::beside::INSTANCE;
 use super::detach::edit_policy;
 use super::source::{ClusterInfo, Source, policy_in};
-use super::{Destination, Request};
+use super::{Destination, Purpose, Request};
 use crate::network;
 use crate::policy::{InitOrder, Selector};
 
@@ -37,11 +37,16 @@ pub(super) fn network_policy(source: &Source, request: &Request<'_>, cluster: &C
     if rules.may_call_api_server && source.of_kind::<RoleBinding>().next().is_some() {
         egress.extend(cluster.api_servers.iter().map(to_api_server));
     }
-    let spec = if rules.accepts_clients {
-        json!({"podSelector": pods, "policyTypes": ["Egress"], "egress": egress})
-    } else {
-        let guardian = json!({"namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": request.installation}}});
-        json!({"podSelector": pods, "policyTypes": ["Ingress", "Egress"], "egress": egress, "ingress": [{"from": [own, guardian]}]})
+    let guardian = json!({"namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": request.installation}}});
+    let ingress = match request.purpose {
+        _ if !rules.accepts_clients => Some(json!({"from": [own, guardian]})),
+        // The user has no NetworkPolicy for the namespace of a drill, but the cluster may deny all traffic there by default.
+        Purpose::Drill => Some(json!({})),
+        _ => None,
+    };
+    let spec = match ingress {
+        Some(rule) => json!({"podSelector": pods, "policyTypes": ["Ingress", "Egress"], "egress": egress, "ingress": [rule]}),
+        None => json!({"podSelector": pods, "policyTypes": ["Egress"], "egress": egress}),
     };
     Object::from_json(json!({"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": metadata, "spec": spec}))
 }

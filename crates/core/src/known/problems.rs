@@ -1,18 +1,17 @@
 //! Computes the list of the problems of a StatefulSet.
 
-use std::collections::BTreeMap;
+mod hooks;
+mod pods;
 
 use jiff::{SignedDuration, Timestamp};
 
 use super::namespace::time;
 use super::operation::Operation;
-use super::pod::PodSummary;
 use super::set::{Allowance, SetSummary};
 use crate::backup::postgres::placeholder::Restoring;
 use crate::guard_status::State;
 use crate::ledger::names::FAILOVER;
-use crate::ledger::{self, ExchangeStage, Record, Reported, Verdict};
-use crate::pending::{is_stranded, stranded_advice};
+use crate::ledger::{self, Record, Reported, Verdict};
 use crate::problem::{self, Kind, Problem, Severity};
 use crate::reason::Hold;
 
@@ -192,107 +191,6 @@ impl SetSummary {
             "the annotation {key} switches off the checks of the data for the running image. If the change is done, {remedy}"
         ))
     }
-
-    /// Why a pod does not start.
-    fn stuck(&self, pod: &PodSummary) -> Option<Problem> {
-        let what = pod.stuck.as_ref()?;
-        let has_other_copy = self.pods.iter().any(|other| other.ready);
-        let advice = is_stranded(what)
-            .then(|| format!("; {}", stranded_advice(&self.namespace.name, self.name(), &pod.name, has_other_copy)));
-        let namespace = &self.namespace.name;
-        let command = match &pod.crash {
-            Some(crash) => format!("kubectl -n {namespace} logs {} -c {}", pod.name, crash.container),
-            None => format!("kubectl -n {namespace} describe pod {}", pod.name),
-        };
-        let remedy = format!("Find the cause with `{command}`");
-        let quotation = self.last_message(pod).map(|line| format!(". Its log says: {line}")).unwrap_or_default();
-        let problem = match advice {
-            Some(advice) => Problem::quoting(Kind::PodStuck, format!("{}: {what}{advice}", pod.name)),
-            None => Problem::quoting(Kind::PodStuck, format!("{}: {what}{quotation}. {remedy}", pod.name)).with_remedy(&remedy),
-        };
-        Some(self.unless_another_serves(problem.in_pods([&pod.name])))
-    }
-
-    /// Why it has fewer pods than it should.
-    fn missing_pod(&self) -> Option<Problem> {
-        if let Some(restore) = self.unfinished_restore() {
-            return Some(Problem::quoting(Kind::PodMissing, restore));
-        }
-        let exchange = self.ledger().and_then(|ledger| ledger.state.open_exchange());
-        if !self.lacks_pods() || exchange.is_some_and(|exchange| exchange.stage != ExchangeStage::Opening) {
-            return None;
-        }
-        let waits_for = self.pods.iter().find(|pod| self.object.is_ordered() && !pod.ready && !pod.stopping);
-        let waits_for = waits_for.map(|pod| format!("{} is not ready, so no further pod is created (OrderedReady)", pod.name));
-        let refused = self.refused.as_ref().filter(|refused| self.pods.iter().all(|pod| !is_about(refused, pod)));
-        // Before that, the StatefulSet and the pod are named, which the rest does too.
-        let refused =
-            refused.map(|refused| refused.split_once(" failed error: ").map_or(refused.as_str(), |(_, why)| why).to_owned());
-        let Some(why) = refused else { return waits_for.map(|why| Problem::quoting(Kind::PodMissing, why)) };
-        let remedy = "Remove the reason for that refusal, such as a quota. Kubernetes tries again by itself";
-        let problem =
-            Problem::quoting(Kind::PodMissing, format!("{why}. {remedy}")).with_facts("The API server refuses to create a pod");
-        Some(self.unless_another_serves(problem.with_remedy(remedy)))
-    }
-
-    /// The pods that are taken out of their Services.
-    fn out_of_services(&self) -> impl Iterator<Item = Problem> {
-        self.pods.iter().filter_map(|pod| {
-            let details = format!("{} is {}", pod.name, self.shed(pod)?);
-            Some(Problem::quoting(Kind::PodShed, details).in_pods([&pod.name]))
-        })
-    }
-
-    /// Pods are ready, but none has the role that the policy moves, such as that of the primary.
-    fn vacant_role(&self) -> Option<String> {
-        let role = self.role.as_ref().filter(|role| !self.pods.iter().any(|pod| pod.role.as_ref() == Some(role)))?;
-        self.pods.iter().any(|pod| pod.ready).then(|| format!("no pod has the role {role}"))
-    }
-
-    /// The scheduled tasks whose last run has failed in a pod that is gone since.
-    fn interrupted_tasks(&self) -> Vec<Problem> {
-        let Some(ledger) = self.ledger() else { return Vec::new() };
-        let failed = ledger.state.ticks.iter().filter(|(_, tick)| tick.failed).filter_map(|(task, _)| {
-            let hook = format!("tasks.{task}");
-            ledger.records.iter().rfind(|record| record.hook == hook && record.verdict == Verdict::Failed)
-        });
-        let is_gone = |record: &&Record| self.pods.iter().all(|pod| pod.uid != record.pod_uid);
-        let problem = |record: &Record| {
-            let details = format!("{} failed in {}", record.hook, record.pod);
-            let facts = format!("`{}` has failed in {}, which has been replaced since", record.hook, record.pod);
-            Problem::quoting(Kind::TaskInterrupted, details).of_part(&record.hook).with_facts(&facts)
-        };
-        failed.filter(is_gone).map(problem).collect()
-    }
-
-    /// The hooks and tasks whose last run in a pod has failed for good.
-    fn failed_hooks(&self) -> Vec<Problem> {
-        let records = self.ledger().map(|ledger| ledger.records.as_slice()).unwrap_or_default();
-        let mut last: BTreeMap<(&str, &str), &Record> = BTreeMap::new();
-        for record in records.iter().filter(|record| matches!(record.verdict, Verdict::Succeeded | Verdict::Failed)) {
-            last.insert((&record.pod_uid, &record.hook), record);
-        }
-        // A `preStop` is over: the pod has started again, or is gone.
-        // A refused `load` is no problem, and one that has changed the database is reported with its remedy.
-        let is_over = |record: &Record| ["preStop", "tasks.load"].contains(&record.hook.as_str());
-        let is_there = |record: &&Record| !is_over(record) && self.pods.iter().any(|pod| pod.uid == record.pod_uid);
-        let is_made_good = |record: &Record| self.ledger().is_some_and(|ledger| ledger.is_made_good(record));
-        let failed =
-            last.into_values().filter(|record| record.verdict == Verdict::Failed && !is_made_good(record)).filter(is_there);
-        // A pod that does not start is reported with the words of its `init`.
-        let is_stuck = |record: &Record| self.pods.iter().any(|pod| pod.uid == record.pod_uid && pod.stuck.is_some());
-        let told = |record: &Record| match record.message.as_str() {
-            message if message.is_empty() || record.hook == "init" && is_stuck(record) => {
-                format!("{} failed in {}", record.hook, record.pod)
-            }
-            message => format!("{} failed in {}: {message}", record.hook, record.pod),
-        };
-        let problem = |record: &Record| {
-            let problem = Problem::quoting(Kind::HookFailed, told(record)).in_pods([&record.pod]).of_part(&record.hook);
-            problem.with_facts(&format!("`{}` has failed, and the guardian has stopped trying", record.hook))
-        };
-        failed.map(problem).collect()
-    }
 }
 
 /// The hooks and actions that can help against a problem.
@@ -316,9 +214,4 @@ impl ledger::Hold {
     pub fn describe(&self) -> String {
         format!("{} since {}: {}", self.reason, time(self.since), self.why)
     }
-}
-
-/// Whether a refusal to create a pod is about this one. If it exists, that is over.
-fn is_about(refused: &str, pod: &PodSummary) -> bool {
-    refused.split(|c: char| !(c.is_ascii_alphanumeric() || matches!(c, '-' | '.'))).any(|word| word == pod.name)
 }
