@@ -86,7 +86,7 @@ repeatable_hooks() {
     /^[a-z]/ { section = name = substr($1, 1, length($1) - 1) }
     /^- name:/ { name = "metrics." $3 }
     /^  [a-zA-Z-]+:/ && section ~ /hooks|tasks/ { name = (section == "tasks" ? "tasks." : "") substr($1, 1, length($1) - 1) }
-    match($0, /script: [a-z.-]+/) && name !~ /drill|monitor|switchover|\.dump|\.load/ { print substr($0, RSTART + 8, RLENGTH - 8), name }'
+    match($0, /script: [a-z.-]+/) && name !~ /drill|monitor|switchover|\.dump|\.load|copy-source/ { print substr($0, RSTART + 8, RLENGTH - 8), name }'
 }
 
 # The data is dumped and loaded many times, so there is little of it.
@@ -113,6 +113,30 @@ check_faulty_backups() {
   with_each_fault load_again "$policy" saved
 }
 
+copy_source() { run_hook mysql-basic copy-source.sh tasks.copy-source; }
+
+copy_into_stale_replica() {
+  sql original -e 'set sql_log_bin = 0; drop database if exists shop'
+  copy_source && content original | md5sum | fold -w 1 | tr 0-9 g-p
+}
+
+# The task refuses with all programs, so only the table shows what has happened.
+copy_over_own_table() {
+  sql original -e 'set sql_log_bin = 0; create database if not exists shop; create table if not exists shop.only_here (n int)'
+  copy_source > /dev/null 2>&1 || true
+  sql original -e "show tables in shop like 'only_here'"
+}
+
+# This comes last, because it makes the server a replica.
+check_faulty_copy_source() {
+  install leader old-secret
+  sql leader -e "insert into shop.orders (item) values ('tea'); create view shop.items as select item from shop.orders"
+  link original leader 0 old-secret
+  with_each_fault copy_into_stale_replica
+  with_each_fault copy_over_own_table
+  grep -q only_here usual.out || die 'copy-source has dropped a table that only the replica had'
+}
+
 check_faulty_programs() {
   local policy=${policies[0]}
   install original old-secret
@@ -120,6 +144,7 @@ check_faulty_programs() {
   prepare_program_folders
   run_checks check_faulty_hooks check_faulty_backups
   [ "$policy" != postgres-basic ] || run_checks check_point_in_time
+  [ "$policy" != mysql-basic ] || run_checks check_faulty_copy_source
   [ $wrong_results = 0 ] || die "$wrong_results of $faulty_runs runs with a faulty program have given a wrong result"
   echo "ok: none of $faulty_runs runs with a faulty program has given a wrong result, in $SECONDS s"
 }

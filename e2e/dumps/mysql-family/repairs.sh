@@ -8,14 +8,14 @@ rows_of() { sql "$1" -e 'select count(*), sum(crc32(item)) from shop.orders'; }
 has_rows_of() { [ "$(rows_of "$1")" = "$(rows_of "$2")" ]; }
 has_gap() { sql "$1" -e 'show replica status' | grep -q 1236; }
 
-# link REPLICA SOURCE USES_GTIDS stores the login, as charts do.
+# link REPLICA SOURCE USES_GTIDS [PASSWORD] stores the login, as charts do.
 link() {
   if [ "$product" = mariadb ]; then
-    sql "$1" -e "change master to master_host = '127.0.0.1', master_port = ${port_of[$2]}, master_user = 'root', master_password = 'new-secret',
+    sql "$1" -e "change master to master_host = '127.0.0.1', master_port = ${port_of[$2]}, master_user = 'root', master_password = '${4:-new-secret}',
       master_use_gtid = $([ "$3" = 1 ] && echo slave_pos || echo no)"
   else
     sql "$1" -e "change replication source to source_host = '127.0.0.1', source_port = ${port_of[$2]}, source_user = 'root',
-      source_password = 'new-secret', source_ssl = 1, source_auto_position = $3"
+      source_password = '${4:-new-secret}', source_ssl = 1, source_auto_position = $3"
   fi
   sql "$1" -e 'start replica'
 }

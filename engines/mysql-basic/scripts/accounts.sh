@@ -71,6 +71,9 @@ print_accounts() {
 # MariaDB knows privileges on packages only in Oracle mode.
 with_oracle_mode() { sed 's|^GRANT .* ON PACKAGE .*|SET sql_mode = ORACLE; & SET sql_mode = NO_AUTO_CREATE_USER;|'; }
 
+# warn_lines START LINES END warns once for each line.
+warn_lines() { [ -z "$2" ] || lines "$2" | while IFS='' read -r line; do warn "$1$line$3"; done; }
+
 # Sets `grants`.
 find_grants() {
   grantee=$ACCOUNT

@@ -7,9 +7,6 @@ warn_each() {
   warn_lines '' "$sentences" ''
 }
 
-# warn_lines START LINES END warns once for each line.
-warn_lines() { [ -z "$2" ] || lines "$2" | while IFS='' read -r line; do warn "$1$line$3"; done; }
-
 # warn_lacks KIND NAME REST_OF_QUERY [END_OF_SENTENCE]
 warn_lacks() { warn_each "select concat('The dump lacks the $1 ', $(one_line "$2"), '${4:-}.') $3"; }
 

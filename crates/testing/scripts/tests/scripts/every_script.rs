@@ -48,7 +48,7 @@ fn a_backup_task_defines_each_function_and_constant_of_the_other_tasks_that_it_u
     let mut lacking = BTreeSet::new();
     for policy in policies().into_iter().filter(|policy| !policy.contains('@')) {
         let mut tasks = scripts(&policy);
-        tasks.retain(|name, _| name.starts_with("backup-") || name == "compare.sh");
+        tasks.retain(|name, _| name.starts_with("backup-") || name == "compare.sh" || name == "copy-source.sh");
         let lines = || tasks.values().flat_map(|text| text.lines());
         // A name without an underscore is also a word of messages and queries.
         let functions: BTreeSet<&str> = lines().filter_map(|line| line.split_once("() ")).map(|it| it.0).collect();
