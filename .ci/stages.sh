@@ -146,7 +146,7 @@ sampled stage own-policy 540 - 'e2e/suite.sh own-policy' e2e/consul e2e/tests/cl
 stage upgrade        600 -      'e2e/suite.sh upgrade' e2e/released.sh 'e2e/tests/alone/upgrade*' "$backups" "$archive" "$postgres" \
   "$stored"
 stage oldest         120 -      'e2e/suite.sh oldest' e2e/tests/cluster/tutorial.rs manifests crates/core/src/admission crates/cluster Cargo.lock
-stage managed        600 -      'e2e/suite.sh managed' 'e2e/tests/alone/managed*' e2e/cluster/managed manifests 'crates/core/src/network*' \
+sampled stage managed 600 - 'e2e/suite.sh managed' 'e2e/tests/alone/managed*' e2e/cluster/managed manifests 'crates/core/src/network*' \
   'src/*/install.rs' "$backups" "$postgres"
 stage demo            60 -      'e2e/suite.sh demo' 'e2e/demo*' "$redis" manifests 'src/*/scan*' "$guard" src/ops/guard
 stage rotation        60 -      'e2e/suite.sh rotation' webhook-certs src/cli/certs.rs src/servers/certs.rs crates/webhook/src/server/tls.rs \

@@ -167,7 +167,7 @@ impl Driver {
             }
             Next::GiveUp(why) => return Err(format!("the {} cannot go on: {why}", self.exchange.noun()).into()),
             Next::End => return self.remove_copies().await.map(|()| Found::Done(true)),
-            Next::Forget => return self.forget().await.map(|()| Found::Done(true)),
+            Next::Forget => return Box::pin(self.forget_failed_attempt()).await.map(|()| Found::Done(true)),
             Next::Record(next) => {
                 // Clients have gone on writing while the command has waited for the rollback.
                 if attempts.asked_for.is_some() && self.exchange.stops_serving_new_data(&next, &facts) {
@@ -236,7 +236,7 @@ impl Driver {
         self.record(Exchange { fills: self.exchange.fills + 1, ..self.exchange.clone() }).await?;
         let work = async {
             if is_repeated {
-                self.remove_new_files().await?;
+                self.remove_new_files(files::Server::Stopped).await?;
             }
             filling.fill(self).await
         };

@@ -114,6 +114,13 @@ async fn single_server(ns: &Namespace, bucket: &Bucket<'_>) -> Outcome {
     typed(&format!("guardian restore dump {set} --secret {secret} --backup latest --replace --yes")).await?.ok()?;
     assert_eq!(sql(ns, "postgres-0", DIGEST).await?, digest);
 
+    interrupt_a_restore(ns, &secret).await?;
+    assert_eq!(sql(ns, "postgres-0", DIGEST).await?, digest);
+
+    // As on a new cluster, no schedule has a NetworkPolicy for the Job.
+    typed(&format!("kubectl -n {} delete networkpolicy {}-postgres-jobs", bucket.ns.name, ns.name)).await?.ok()?;
+    typed(&format!("guardian backup list {set} --secret {secret} --network-policies --egress-ports 9000")).await?.ok()?;
+
     typed(&format!("guardian unguard {set} --yes")).await?.ok()?;
     assert!(!guardian_e2e::is_guarded(&ns.kubectl.get("statefulset", "postgres").await?));
     sql(ns, "postgres-0", "delete from orders where id = 0").await.map(drop)
@@ -138,6 +145,27 @@ async fn back_up_while_the_agent_restarts(ns: &Namespace, bucket: &Bucket<'_>) -
     assert!(attempts.stdout.contains("the connection was lost"), "{attempts:?}");
     assert_eq!(bucket.count().await?, before + 1);
     Ok(())
+}
+
+/// Without an agent, a restore can neither go on nor remove its files. The old data comes back, and the files are not forgotten.
+async fn interrupt_a_restore(ns: &Namespace, secret: &str) -> Outcome {
+    let set = format!("-n {} postgres", ns.name);
+    let scale_agent = "kubectl -n kube-system scale deployment konnectivity-agent --replicas";
+    let restore = format!("guardian restore dump {set} --secret {secret} --backup latest --set-aside --yes");
+    let outage = async {
+        let hidden_server =
+            format!("kubectl -n {} get pods --field-selector status.phase=Running -o name | grep ^pod/guardian-.*-new-", ns.name);
+        typed(&format!("timeout 200 bash -c 'until {hidden_server}; do sleep 0.2; done'; {scale_agent} 0")).await?.ok()
+    };
+    let (restored, outage) = tokio::join!(typed(&restore), outage);
+    typed(&format!("{scale_agent} 1; kubectl -n kube-system rollout status deployment konnectivity-agent")).await?.ok()?;
+    outage?;
+    assert_eq!(restored?.code, Some(1));
+    let status = typed(&format!("guardian status {set}")).await?;
+    assert!(unwrapped(&status.stdout).contains("left an incomplete copy"), "{status:?}");
+    typed(&format!("guardian restore continue {set}")).await?.ok()?;
+    let left = ns.kubectl.exec("postgres-0", &["find", "/var/lib/postgresql/data", "-name", ".guardian-exchange"]).await?;
+    expect(left.is_empty(), &left)
 }
 
 async fn fail_over(ns: &Namespace, receiver: &Receiver) -> Outcome {

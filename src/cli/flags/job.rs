@@ -5,6 +5,7 @@ use guardian_core::backup::rights::Rights;
 use guardian_core::policy::Resource;
 use guardian_core::quantity;
 
+use super::network::NetworkFlags;
 use crate::cli::output::print_manifests;
 use crate::ops::backup::remote;
 use crate::plumbing::cluster::Cluster;
@@ -36,7 +37,8 @@ pub(in crate::cli) struct Pod {
 }
 
 fn storage(text: &str) -> Result<u64, String> {
-    quantity::parse(text, Resource::Memory).ok_or_else(|| "write a size such as 2Gi, or 0".to_owned())
+    let bytes = quantity::parse(text, Resource::Memory).filter(|bytes| *bytes == 0 || *bytes >= 1 << 20);
+    bytes.ok_or_else(|| "write a size with its unit, such as 500Mi or 2Gi, or 0".to_owned())
 }
 
 fn memory(text: &str) -> Result<u64, String> {
@@ -64,7 +66,7 @@ impl Pod {
 
 // The flags of a command that can run as a Job instead of on the user's machine.
 #[derive(Debug, clap::Args)]
-#[command(next_help_heading = "As a Job")]
+#[command(next_help_heading = "As a Job", mut_arg("network_policies", |flag| flag.requires("secret")))]
 pub(in crate::cli) struct AsJob {
     /// Run as a Job beside this Secret with restic's variables, so that you need neither restic nor the credentials
     #[arg(long, value_name = "NAMESPACE/NAME", value_parser = secret)]
@@ -74,6 +76,8 @@ pub(in crate::cli) struct AsJob {
     image: Option<String>,
     #[command(flatten)]
     pod: Pod,
+    #[command(flatten)]
+    network: NetworkFlags,
 }
 
 impl AsJob {
@@ -93,6 +97,7 @@ impl AsJob {
             limits: self.pod.limits(),
             arguments,
             switches: &[],
+            egress_ports: self.network.egress_ports(),
         }))
     }
 }

@@ -188,10 +188,9 @@ mod tests {
                 limits: Limits::SMALL,
                 arguments,
                 switches: if cron == "weekly" { &[WEEKLY] } else { &[] },
+                egress_ports: Some(vec![9000, 22]),
             };
-            let mut manifest = serde_json::json!(worker.cron_job(cron, "Asia/Tokyo", 0, LOG_TIMEOUT));
-            manifest["metadata"]["annotations"][guardian_core::names::EGRESS_PORTS] = "9000,22".into();
-            guardian_objects::CronJob::from_json(manifest)
+            guardian_objects::CronJob::from_json(serde_json::json!(worker.cron_job(cron, "Asia/Tokyo", 0, LOG_TIMEOUT)))
         };
         let all = [
             cron_job("1 2 * * *", "backup create SET --timeout=99s --expect-backups=x --cluster-name=east --rate-limit=2000000"),

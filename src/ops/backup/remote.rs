@@ -6,7 +6,7 @@ use futures::{AsyncBufReadExt as _, StreamExt as _};
 use guardian_core::backup::jobs::{self, RESTIC, Worker};
 use guardian_core::backup::rights::{Original, Rights};
 use guardian_core::network;
-use guardian_objects::{ContainerStatus, LimitRange, NetworkPolicy, Object, Pod, Refusal, metadata};
+use guardian_objects::{ContainerStatus, LimitRange, NetworkPolicy, Object, Pod, Refusal, Texts, metadata};
 use k8s_openapi::api::batch::v1::{CronJob, Job, JobSpec};
 use k8s_openapi::api::core::v1::{self, PodSpec};
 use kube::ResourceExt as _;
@@ -28,9 +28,10 @@ pub(crate) fn original(set: &Set) -> Original<'_> {
     Original { namespace: &set.namespace, set: set.name(), installation: &set.cluster.installation }
 }
 
-/// The Job, after its ServiceAccount and Roles.
+/// The Job, after its ServiceAccount, its Roles and its NetworkPolicy.
 pub(crate) fn manifests(worker: &Worker, rights: &Rights) -> Vec<Object> {
-    [rights.manifests(&worker.namespace, &worker.name), vec![Object::from_json(json!(worker.job()))]].concat()
+    let network = Vec::from_iter(worker.network_policy().map(Object::from));
+    [rights.manifests(&worker.namespace, &worker.name), network, vec![Object::from_json(json!(worker.job()))]].concat()
 }
 
 /// What is wrong with running this pod in its namespace, as far as the caller may find out.
@@ -39,7 +40,7 @@ pub(super) async fn warnings(cluster: &Cluster, worker: &Worker) -> Vec<String> 
     let is_exposed = worker.restic.is_some() && cluster.namespace(home).await.is_ok_and(|namespace| namespace.enabled);
     let exposed = is_exposed
         .then(|| format!("{home} is enabled, so the controller may exec into the pods that have the bucket's credentials"));
-    exposed.into_iter().chain(refusal(cluster, worker).await).collect()
+    exposed.into_iter().chain(refusal(cluster, worker).await).chain(cut_off(cluster, worker).await).collect()
 }
 
 /// The ephemeral storage that a pod with restic requests in this namespace, as far as the caller may read its LimitRanges.
@@ -48,14 +49,20 @@ pub(crate) async fn default_storage(cluster: &Cluster, namespace: &str) -> u64 {
     jobs::default_storage(&ranges)
 }
 
-/// Says which NetworkPolicy would keep the pod from connecting to anything, as far as the caller may find out.
-pub(super) async fn cut_off(cluster: &Cluster, worker: &Worker) -> Option<String> {
-    let home = &worker.namespace;
-    let policies: Vec<NetworkPolicy> = cluster.read_all("NetworkPolicies", home, &ListParams::default()).await.ok()?;
-    let denying = network::denies_egress(&policies, &worker.labels())?;
+async fn cut_off(cluster: &Cluster, worker: &Worker) -> Option<String> {
+    if worker.egress_ports.is_some() {
+        return None;
+    }
+    denial(cluster, &worker.namespace, &worker.labels()).await
+}
+
+/// Says which NetworkPolicy keeps a pod with these labels from connecting to anything, as far as the caller may find out.
+async fn denial(cluster: &Cluster, namespace: &str, labels: &Texts) -> Option<String> {
+    let policies: Vec<NetworkPolicy> = cluster.read_all("NetworkPolicies", namespace, &ListParams::default()).await.ok()?;
+    let denying = network::denies_egress(&policies, labels)?;
     Some(format!(
-        "NetworkPolicy {home}/{denying} keeps the Jobs from reaching the API server and the bucket. Schedule the backups with \
-         --network-policies, and name the bucket's port in --egress-ports unless it is 443"
+        "NetworkPolicy {namespace}/{denying} keeps the Jobs from reaching the API server and the bucket. Add --network-policies, and \
+         name the bucket's port in --egress-ports unless it is 443"
     ))
 }
 
@@ -115,6 +122,7 @@ pub(crate) async fn run_now(cluster: &Cluster, cron_job: CronJob, print: impl Fn
     let namespace = &cron_job.namespace().unwrap_or_default();
     let name = &format!("{}-first", cron_job.name_any());
     let spec = cron_job.spec.and_then(|spec| spec.job_template.spec).unwrap_or_default();
+    let labels = spec.template.metadata.as_ref().and_then(|pod| pod.labels.clone()).unwrap_or_default();
     let spec = JobSpec { backoff_limit: Some(0), ttl_seconds_after_finished: Some(24 * 3600), ..spec };
     let job = Object::from_json(json!(Job { metadata: metadata(Some(namespace), name), spec: Some(spec), status: None }));
     let exists = async || Ok::<_, Failure>(cluster.find::<Job>(namespace, name).await?.map(|job| result(&job).is_none()));
@@ -124,8 +132,11 @@ pub(crate) async fn run_now(cluster: &Cluster, cron_job: CronJob, print: impl Fn
         cluster.create(namespace, &job).await?;
     }
     let pod = wait::until("the Job's pod", START, async || pod_of(cluster, namespace, name).await).await?;
-    let has_succeeded = follow(cluster, namespace, name, &pod, print).await?;
-    has_succeeded.then_some(()).ok_or_else(|| format!("the Job {namespace}/{name} has failed").into())
+    if follow(cluster, namespace, name, &pod, print).await? {
+        return Ok(());
+    }
+    let cause = denial(cluster, namespace, &labels).await.map(|why| format!(". {why}")).unwrap_or_default();
+    Err(format!("the Job {namespace}/{name} has failed{cause}").into())
 }
 
 /// Whether a Job has succeeded, once it has ended.

@@ -94,17 +94,12 @@ impl Schedule {
 
     /// What would fail every backup or proof is refused here already.
     pub(crate) async fn manifests(&self, set: &Set, policy: &Policy) -> Result<Vec<Object>, Failure> {
-        let network_policy = self.egress_ports.as_ref().map(|ports| self.worker("jobs", Vec::new()).network_policy(ports));
-        let mut all = Vec::from_iter(network_policy.map(Object::from));
+        let mut all = Vec::from_iter(self.worker("jobs", Vec::new()).network_policy().map(Object::from));
         let mut announcement = Announcement { generation: steps::generation(), ..Announcement::default() };
         let mut add = |name: &str, step: Option<&str>, entry: &Entry, rights: Rights, retries| {
             let worker = Worker { switches: entry.switches, ..self.worker(name, entry.arguments.clone()) };
             announcement.schedules.extend(step.map(|step| (step.to_owned(), format!("{} {}", entry.cron, self.time_zone))));
-            let mut cron_job = worker.cron_job(&entry.cron, &self.time_zone, retries, entry.deadline);
-            if let Some(ports) = &self.egress_ports {
-                let listed = Vec::from_iter(ports.iter().map(u16::to_string)).join(",");
-                cron_job.annotations_mut().insert(names::EGRESS_PORTS.to_owned(), listed);
-            }
+            let cron_job = worker.cron_job(&entry.cron, &self.time_zone, retries, entry.deadline);
             let mut objects = rights.manifests(&self.home, &worker.name);
             objects.push(Object::from_json(json!(cron_job)));
             objects
@@ -136,11 +131,7 @@ impl Schedule {
             all.extend(add(PROOF, Some(PROOF), &barred_to_earlier_versions(set, entry).await, rights, 1));
         }
         all.push(announcement.manifest(&set.namespace, set.name()));
-        let worker = self.worker(BACKUP, Vec::new());
-        let mut warnings = remote::warnings(&set.cluster, &worker).await;
-        if self.egress_ports.is_none() {
-            warnings.extend(remote::cut_off(&set.cluster, &worker).await);
-        }
+        let warnings = remote::warnings(&set.cluster, &self.worker(BACKUP, Vec::new())).await;
         warnings.iter().for_each(|warning| say!("Warning: {warning}"));
         Ok(all)
     }
@@ -160,6 +151,7 @@ impl Schedule {
             limits: *limits,
             arguments,
             switches: &[],
+            egress_ports: self.egress_ports.clone(),
         }
     }
 }

@@ -121,7 +121,8 @@ fn asked(answer: Result<(), Failure>, namespace: &str, installation: &str) -> Fi
     match WebhookRefusal::of(&text, POLICY_WEBHOOK) {
         Some(WebhookRefusal::Unreachable) => {
             let remedy = format!(
-                "check whether the webhook's pods are ready and reachable: kubectl -n {installation} get pods,endpointslices"
+                "check that the webhook's pods are ready, and that neither a NetworkPolicy, a firewall nor a missing Konnectivity agent \
+                 blocks the API server: kubectl -n {installation} get pods,endpointslices,networkpolicies"
             );
             Finding::error(name, namespace, text, remedy)
         }

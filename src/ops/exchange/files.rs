@@ -22,18 +22,21 @@ use crate::plumbing::now;
 /// How long a pod may take to start beside the running database.
 const START_BESIDE: Duration = Duration::from_mins(2);
 
+/// The state of the database on the volumes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Server {
+    Stopped,
+    Running,
+}
+
 impl Driver {
     /// Puts the files of the target in place.
     pub(super) async fn swap(&mut self) -> Result<(), Failure> {
         match self.exchange.swap() {
             Swap::Rename(steps) => self.rename(&steps).await?,
             Swap::RemoveCopy => {
-                // The old database can start all the same.
-                if let Err(error) = self.remove_new_files().await {
-                    self.tell(&format!(
-                        "Warning: the folder .guardian-exchange on the volume keeps an incomplete copy of the data: {error}"
-                    ));
-                }
+                // The old database can start all the same. The removal is tried again when it runs.
+                self.exchange.keeps_copy = self.remove_new_files(Server::Stopped).await.is_err();
             }
             Swap::Nothing => {}
         }
@@ -57,13 +60,23 @@ impl Driver {
     }
 
     /// Removes what an unfinished attempt has created.
-    pub(super) async fn remove_new_files(&self) -> Result<(), Failure> {
-        let mut all = self.swap_pods(&self.templates().await?, SideName::Old, false).await?;
+    pub(super) async fn remove_new_files(&self, server: Server) -> Result<(), Failure> {
+        let mut all = self.swap_pods(&self.templates().await?, SideName::Old, server == Server::Running).await?;
         all.retain(|volumes| volumes.pod == self.exchange.new.first_pod());
         self.remove_workers().await?;
         self.start_swap_pods(&all).await?;
         self.run_steps(&all, &removal(SideName::New)).await?;
         self.remove_workers().await
+    }
+
+    /// Removes the record of an exchange that has changed nothing, but only after its files.
+    pub(super) async fn forget_failed_attempt(&self) -> Result<(), Failure> {
+        if self.exchange.keeps_copy {
+            let removed = timeout(START_BESIDE, self.remove_new_files(Server::Running)).await;
+            self.remove_workers().await?;
+            removed.map_err(|_| "no further pod can mount the volume of the running database")??;
+        }
+        self.forget().await
     }
 
     async fn run_steps(&self, all: &[PodVolumes], steps: &[(VolumeStep, SideName)]) -> Result<(), Failure> {

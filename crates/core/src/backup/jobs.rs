@@ -109,6 +109,8 @@ pub struct Worker {
     pub arguments: Vec<String>,
     /// Variables that turn something on beside restic. An earlier guardian ignores them, while it would refuse an unknown flag.
     pub switches: &'static [&'static str],
+    /// If the pod needs a NetworkPolicy: the further ports that it allows.
+    pub egress_ports: Option<Vec<u16>>,
 }
 
 /// Where a pod gets restic and its settings.
@@ -143,7 +145,13 @@ impl Worker {
             job_template: JobTemplateSpec { metadata: None, spec: Some(job) },
             ..CronJobSpec::default()
         };
-        CronJob { metadata: metadata(Some(&self.namespace), &self.name), spec: Some(spec), status: None }
+        let ports = self.egress_ports.as_ref().map(|ports| Vec::from_iter(ports.iter().map(u16::to_string)).join(","));
+        let annotations = ports.map(|ports| entries([(names::EGRESS_PORTS, ports.as_str())]));
+        CronJob {
+            metadata: ObjectMeta { annotations, ..metadata(Some(&self.namespace), &self.name) },
+            spec: Some(spec),
+            status: None,
+        }
     }
 
     /// A Job that runs once. Kubernetes deletes it a day after its end.
@@ -176,16 +184,16 @@ impl Worker {
 
     /// Lets the pods with these labels reach DNS, the API server, HTTPS, the further ports, and the credentials for a bucket in their cloud.
     #[must_use]
-    pub fn network_policy(&self, further_ports: &[u16]) -> NetworkPolicy {
-        let ports = [&network::HTTPS_AND_API_SERVERS, further_ports].concat();
+    pub fn network_policy(&self) -> Option<NetworkPolicy> {
+        let ports = [&network::HTTPS_AND_API_SERVERS, self.egress_ports.as_deref()?].concat();
         let credentials = self.restic.as_ref().map(|_| network::to_cloud_credentials());
         let egress = Vec::from_iter([Some(network::to_dns()), network::to_ports(&ports), credentials].into_iter().flatten());
-        NetworkPolicy::from_json(json!({
+        Some(NetworkPolicy::from_json(json!({
             "apiVersion": "networking.k8s.io/v1",
             "kind": "NetworkPolicy",
             "metadata": metadata(Some(&self.namespace), &self.name),
             "spec": {"podSelector": {"matchLabels": self.labels()}, "policyTypes": ["Egress"], "egress": egress},
-        }))
+        })))
     }
 
     /// The `spec` of the pod.
@@ -272,6 +280,7 @@ mod tests {
             limits: Limits { cpu: 20, memory: 1 << 30 },
             arguments: vec!["--database=$(RESTIC_PASSWORD)".to_owned()],
             switches: &[],
+            egress_ports: Some(Vec::new()),
         }
     }
 
@@ -285,7 +294,7 @@ mod tests {
             assert_eq!(job["metadata"]["annotations"]["karpenter.sh/do-not-disrupt"], "true");
             assert_eq!(job["metadata"]["annotations"]["cluster-autoscaler.kubernetes.io/safe-to-evict"], "false");
             assert_eq!(job["spec"]["nodeSelector"]["kubernetes.io/os"], "linux");
-            assert_eq!(json!(worker.network_policy(&[]))["spec"]["podSelector"]["matchLabels"], job["metadata"]["labels"]);
+            assert_eq!(json!(worker.network_policy())["spec"]["podSelector"]["matchLabels"], job["metadata"]["labels"]);
             assert!(worker.labels().values().all(|value| value.len() <= 63));
         }
         let archiving = Worker { arguments: vec!["backup".to_owned(), "log".to_owned()], ..worker(None) };

@@ -47,9 +47,13 @@ pub fn unconditional(cron_job: &CronJob, subcommand: &str) -> Option<CronJob> {
     }
     let mut words = container(cron_job).args();
     words.retain(|word| !word.starts_with("--if-due="));
+    // The command refuses this part of the condition without the rest.
+    let mut variables = container(cron_job).env().to_vec();
+    variables.retain(|variable| variable.name() != WEEKLY);
     let mut changed = cron_job.clone();
     let worker = changed.pod_spec_mut().get()?.containers_mut().items().next()?;
     worker.args_mut().set(words);
+    worker.env_mut().set(variables);
     Some(changed)
 }
 
@@ -166,6 +170,15 @@ mod tests {
             let cron_job = CronJob::from_json(json!({"spec": {"jobTemplate": {"spec": {"template": pod}}}}));
             assert_eq!(flags(&[cron_job]).contains(&"--ephemeral-storage=0".to_owned()), is_kept);
         }
+    }
+
+    #[test]
+    fn a_base_backup_on_request_keeps_no_part_of_its_condition() {
+        let variables = json!([{"name": "HOME", "value": "/tmp"}, {"name": WEEKLY, "value": "true"}]);
+        let pod = json!({"spec": {"containers": [{"args": ["backup", "base", "db", "--if-due=x"], "env": variables}]}});
+        let scheduled = CronJob::from_json(json!({"spec": {"jobTemplate": {"spec": {"template": pod}}}}));
+        let at_once = unconditional(&scheduled, "base").unwrap();
+        assert_eq!(json!(container(&at_once)), json!({"args": ["backup", "base", "db"], "env": [variables[0]]}));
     }
 
     #[test]

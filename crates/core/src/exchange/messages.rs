@@ -61,6 +61,9 @@ impl Exchange {
             (Stage::Swapping, _) => format!("{subject} keeps the pods stopped, and puts the {side} files in place"),
             (Stage::Swapped, _) => format!("{subject} keeps the pods stopped until the {side} release is applied"),
             (Stage::Opening, _) => format!("{subject} starts the pods on the {side} data"),
+            (Stage::Done, _) if self.keeps_copy => {
+                format!("the {noun} has failed, and left an incomplete copy of the data on the volume")
+            }
             (Stage::Done, _) => {
                 let other = self.side(self.target.other());
                 let claims = Vec::from_iter(other.claims.iter().map(String::as_str)).join(", ");
@@ -80,6 +83,7 @@ impl Exchange {
     pub fn advice(&self, namespace: &str) -> String {
         let [go_on, undo, discard] = ["continue", "undo", "discard"].map(|action| self.command(action, namespace));
         match (self.is_open() || self.opened.is_none(), self.target) {
+            _ if self.keeps_copy && self.stage == Stage::Done => format!("{go_on} removes it"),
             (true, SideName::New) => format!("{go_on} goes on if its command no longer runs, and {undo} returns to the old data"),
             (true, SideName::Old) => format!("{go_on} goes on if its command no longer runs"),
             (false, _) if self.is_discarded => format!("their deletion has begun, and {discard} ends it"),

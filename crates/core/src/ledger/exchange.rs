@@ -48,6 +48,9 @@ pub struct Exchange {
     pub has_renamed: bool,
     /// Whether the deletion of the files that are set aside has begun.
     pub is_discarded: bool,
+    /// Whether the files of a failed attempt could not be removed. The record then stays until they are.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub keeps_copy: bool,
     /// When the new data was opened to clients.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub opened: Option<Timestamp>,

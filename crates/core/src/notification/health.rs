@@ -84,7 +84,8 @@ impl Health {
                 Self::DELIVERY,
                 format!("{installation}/guardian-controller"),
                 message,
-                "if the receiver is at fault, correct the Secret, and test it: guardian check --notify",
+                "correct the Secret, or allow the receiver's port with `install --egress-ports` if a NetworkPolicy blocks it. Then test it: \
+                 guardian check --notify",
             )
         });
         let webhook = self.webhook_unreachable.filter(|since| now.duration_since(*since) >= AFTER_RESTART).map(|since| {

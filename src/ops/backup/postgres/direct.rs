@@ -102,6 +102,7 @@ impl<'a, S: Shell> DirectPath<'a, S> {
         };
         match tokio::join!(copy, &mut has_succeeded, first_line(&mut stderr)) {
             (Ok(_), Some(true), _) => Ok(()),
+            (.., why) if why.is_empty() => Err("the connection has ended while this program was copied into the pod".into()),
             (.., why) => Err(format!("this program could not be copied into the pod: {why}").into()),
         }
     }

@@ -139,9 +139,7 @@ impl<R: Repository, S: Shell> Replayer<'_, R, S> {
             let abandon =
                 async { timeout(CLEANING, self.step_until("abandon", "", Input::Nothing, &CancellationToken::new())).await };
             if has_unknown_outcome(error) || !matches!(abandon.await, Ok(Ok(_))) {
-                self.shell.tell(
-                    "Warning: the volume keeps files of this restore. No database starts on it until a restore has succeeded.",
-                );
+                self.shell.tell("Warning: the volume keeps unfinished files of this restore. No database can start on those.");
             }
         }
         installed

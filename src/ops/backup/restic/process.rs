@@ -22,6 +22,8 @@ use crate::plumbing::messages::{Excerpt, printable};
 const GRACE: Duration = Duration::from_secs(10);
 /// The size of the pieces in which its output is passed on.
 const BUFFER: usize = 256 << 10;
+const UNREACHABLE: &str = ". It cannot connect to the repository. If a NetworkPolicy restricts the Job, name the port in --egress-ports, \
+    and behind a Service its targetPort. restic says";
 
 /// Why restic has not succeeded.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -63,7 +65,10 @@ impl Display for ResticError {
             Problem::Omitted(_) => "it could not read all snapshots",
             Problem::Other(why) => why,
         };
-        write!(f, "`restic {}` has failed ({why}): {}", self.verb, self.messages)
+        let messages = self.messages.to_string();
+        // The hint comes first, because a ledger keeps only the beginning of a long message.
+        let hint = if messages.contains("dial tcp") { UNREACHABLE } else { "" };
+        write!(f, "`restic {}` has failed ({why}){hint}: {messages}", self.verb)
     }
 }
 
