@@ -46,7 +46,7 @@ versions:
   released: c4a23b00c9f848433d2b44ed4544dca38dbc444f367403b59073f36525b0a743
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
-- revision: "9a52b6c0c95bf52e"
+- revision: "c3a3c7756bd57d19"
   corrects: a missing or failing program is an error, and never gives a wrong answer; it logs in to MariaDB 11.4 and later without TLS; it has the task purge-binary-logs, which also works on a full volume; dumps have their position in the binary log
   worksBeside: [1, 2, 3, 4]
 stages:

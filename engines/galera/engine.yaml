@@ -42,7 +42,7 @@ versions:
   released: 878bb0cbd06a4bd12512728e54a1a2deae9c5530f8f42148db6199895a59a0d4
   corrects: its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
-- revision: "3ded4d2c5dabbfc9"
+- revision: "dd242a0bb1e76e47"
   corrects: a backup or a restore fails when a program is missing or fails; it has the task purge-binary-logs, which also works on a full volume; dumps have their position in the binary log
   worksBeside: [1, 2, 3, 4]
 with:

@@ -133,7 +133,7 @@ versions:
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, a migration also compares large rows, and works with MySQL 9.6
   worksBeside: [1, 2, 3]
   harm: can dump a replica that lacks a database with CronJobs of 0.3.0, and advises a PURGE that can hang
-- revision: "ac54589c56192abb"
+- revision: "70532bee99f12c07"
   corrects: a missing or failing program is an error, and never gives a wrong answer; it logs in to MariaDB 11.4 and later without TLS; it reports the server's options and a skipped mariadb-upgrade; it has the tasks purge-binary-logs and copy-source; dumps have their position in the binary log
   worksBeside: [1, 2, 3, 4]
 stages:

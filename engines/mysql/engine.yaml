@@ -41,7 +41,7 @@ versions:
   released: fc2654f8e31f975787853bea184cfa894915eb2a14cf896348a4d104d93c25be
   corrects: its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
-- revision: "23b7805c6700b663"
+- revision: "28283af6736f0df8"
   corrects: a backup or a restore fails when a program is missing or fails; it has the task purge-binary-logs, which also works on a full volume; dumps have their position in the binary log
   worksBeside: [1, 2, 3, 4]
 with:
