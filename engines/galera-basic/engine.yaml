@@ -47,6 +47,7 @@ versions:
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 - revision: "c3a3c7756bd57d19"
+  released: 9e57d70953a6f939b424e90df1b3b83edbb06d8b8537d1b5b5a5194b6ad32501
   corrects: a missing or failing program is an error, and never gives a wrong answer; it logs in to MariaDB 11.4 and later without TLS; it has the task purge-binary-logs, which also works on a full volume; dumps have their position in the binary log
   worksBeside: [1, 2, 3, 4]
 stages:

@@ -43,6 +43,7 @@ versions:
   corrects: its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 - revision: "dd242a0bb1e76e47"
+  released: 76aee9022023113079c0a933b23958e349f71f280583fe257bad52515e528a7e
   corrects: a backup or a restore fails when a program is missing or fails; it has the task purge-binary-logs, which also works on a full volume; dumps have their position in the binary log
   worksBeside: [1, 2, 3, 4]
 with:

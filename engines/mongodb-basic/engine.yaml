@@ -68,6 +68,7 @@ versions:
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 - revision: "27256c9164e68569"
+  released: eb89f0920a3aa1799c30ff63c04d8bf34e32cae79ac36a7be9db005b27fe0796
   corrects: a missing or failing program is an error, and never gives a wrong answer; mongosh sends no telemetry; it says beforehand that an image cannot be backed up, and does not start on the half-moved files of a restore
   worksBeside: [1, 2, 3, 4]
 with:

@@ -37,6 +37,7 @@ versions:
   corrects: its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 - revision: "0592fbe972f7136e"
+  released: 0467cf4a7865b66e70cf863d9480c8e2f0d0cdf68743a8e9cad340d7cf5005e2
   corrects: a backup or a restore fails when a program is missing or fails
   worksBeside: [1, 2, 3, 4]
 with:

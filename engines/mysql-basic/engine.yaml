@@ -134,6 +134,7 @@ versions:
   worksBeside: [1, 2, 3]
   harm: can dump a replica that lacks a database with CronJobs of 0.3.0, and advises a PURGE that can hang
 - revision: "70532bee99f12c07"
+  released: ef7991128ca2252fbd7e39153171f0ef5c6ece95a7eec525c3c1e7e908842a13
   corrects: a missing or failing program is an error, and never gives a wrong answer; it logs in to MariaDB 11.4 and later without TLS; it reports the server's options and a skipped mariadb-upgrade; it has the tasks purge-binary-logs and copy-source; dumps have their position in the binary log
   worksBeside: [1, 2, 3, 4]
 stages:

@@ -42,6 +42,7 @@ versions:
   corrects: its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 - revision: "28283af6736f0df8"
+  released: f72733f83509437b5200b1bd311af756b234194996d0b8ba93e7fbc96f976774
   corrects: a backup or a restore fails when a program is missing or fails; it has the task purge-binary-logs, which also works on a full volume; dumps have their position in the binary log
   worksBeside: [1, 2, 3, 4]
 with:

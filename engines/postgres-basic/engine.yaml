@@ -93,6 +93,7 @@ versions:
   worksBeside: [1, 2, 3]
   harm: can stay read-only or drop WAL on a tight volume, and its CronJobs of 0.3.0 dump nothing without sed
 - revision: "1a715689d4ae1e20"
+  released: d377a70da6a84662c47b48be61fdf2b0d0363cfeb741f985b398f24c8a8c7afd
   corrects: the read-only mode of a full volume ends with its cause, and gives up no WAL of yours; a missing or failing program is an error, and never gives a wrong answer; it finds the data of hardened images and sclorg's, and the login of Immich's
   worksBeside: [1, 2, 3, 4]
 stages:

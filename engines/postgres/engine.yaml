@@ -62,6 +62,7 @@ versions:
   worksBeside: [1, 2, 3, 4]
   harm: can stay read-only or drop WAL on a tight volume, and its CronJobs of 0.3.0 dump nothing without sed
 - revision: "ebc82fbc85dba419"
+  released: 20d3b3d00e6eedb92b3005333af1a68204efda0df08216c3cf80c2e7cac70151
   corrects: the read-only mode of a full volume ends with its cause, and gives up no WAL of yours; a missing or failing program is an error, and never gives a wrong answer; a user without a name can rewind, and init scripts may read unset variables
   worksBeside: [1, 2, 3, 4, 5]
 with:

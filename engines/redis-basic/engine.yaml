@@ -89,6 +89,7 @@ versions:
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 - revision: "450acf7121b82f2a"
+  released: 5326f1df67363134520cf14c503b6f5d41afb9e640f524ce3b1f58ce6c0a491a
   corrects: a missing or failing program is an error, and never gives a wrong answer; it does not start on the half-moved files of a restore
   worksBeside: [1, 2, 3, 4]
 with:

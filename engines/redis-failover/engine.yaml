@@ -52,6 +52,7 @@ versions:
   worksBeside: [1, 2, 3, 4]
   harm: stops a switchover halfway if the image lacks setsid
 - revision: "2501e312c018c295"
+  released: 5555f8309b70d140bf94f4eac1d98c36a824320063cdee9aad177dac513d2878
   corrects: a missing or failing program is an error, and never gives a wrong answer; a switchover needs no setsid
   worksBeside: [1, 2, 3, 4, 5]
 findsUnreadyPodsSince: 2

@@ -42,6 +42,7 @@ versions:
   worksBeside: [1, 2, 3]
   harm: skips its switchover without an error if the image lacks sed
 - revision: "2d05df8808e87bda"
+  released: 11610882d62fd4699a997288383d059aac62cf6f24865191a53e2834d2cb5a4a
   corrects: a missing or failing program is an error, and never gives a wrong answer
   worksBeside: [1, 2, 3, 4]
 with:

@@ -41,6 +41,7 @@ versions:
   corrects: its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 - revision: "9e14d6046f319d4a"
+  released: 6e91f28af04e3e602e16557e5ae7954b39c552730f1297af46fa0f4f33144e34
   corrects: a backup or a restore fails when a program is missing or fails
   worksBeside: [1, 2, 3, 4]
 findsUnreadyPodsSince: 2
