@@ -114,7 +114,7 @@ async fn single_server(ns: &Namespace, bucket: &Bucket<'_>) -> Outcome {
     typed(&format!("guardian restore dump {set} --secret {secret} --backup latest --replace --yes")).await?.ok()?;
     assert_eq!(sql(ns, "postgres-0", DIGEST).await?, digest);
 
-    interrupt_a_restore(ns, &secret).await?;
+    interrupt_a_restore(ns, bucket).await?;
     assert_eq!(sql(ns, "postgres-0", DIGEST).await?, digest);
 
     // As on a new cluster, no schedule has a NetworkPolicy for the Job.
@@ -148,14 +148,18 @@ async fn back_up_while_the_agent_restarts(ns: &Namespace, bucket: &Bucket<'_>) -
 }
 
 /// Without an agent, a restore can neither go on nor remove its files. The old data comes back, and the files are not forgotten.
-async fn interrupt_a_restore(ns: &Namespace, secret: &str) -> Outcome {
+async fn interrupt_a_restore(ns: &Namespace, bucket: &Bucket<'_>) -> Outcome {
     let set = format!("-n {} postgres", ns.name);
+    let home = &bucket.ns.name;
+    // The load waits for this row, so that it still runs when the agent has gone.
+    sql(ns, "postgres-0", "create table slow (seconds int check (pg_sleep(seconds) is not null)); insert into slow values (20)")
+        .await?;
+    bucket.shell(&format!("guardian backup create {set}")).await?.ok()?;
     let scale_agent = "kubectl -n kube-system scale deployment konnectivity-agent --replicas";
-    let restore = format!("guardian restore dump {set} --secret {secret} --backup latest --set-aside --yes");
+    let restore = format!("guardian restore dump {set} --secret {home}/restic --backup latest --set-aside --yes");
     let outage = async {
-        let hidden_server =
-            format!("kubectl -n {} get pods --field-selector status.phase=Running -o name | grep ^pod/guardian-.*-new-", ns.name);
-        typed(&format!("timeout 200 bash -c 'until {hidden_server}; do sleep 0.2; done'; {scale_agent} 0")).await?.ok()
+        let loads = format!("kubectl -n {home} logs job/{}-postgres-restore -c restic 2>&1 | grep into.new.files", ns.name);
+        typed(&format!("timeout 200 bash -c 'until {loads}; do sleep 0.2; done'; {scale_agent} 0")).await?.ok()
     };
     let (restored, outage) = tokio::join!(typed(&restore), outage);
     typed(&format!("{scale_agent} 1; kubectl -n kube-system rollout status deployment konnectivity-agent")).await?.ok()?;

@@ -43,8 +43,10 @@ impl<'d> HiddenServer<'d> {
             .until(&format!("the server in {pod}"), async || {
                 worker.look().await?;
                 // Most temporary servers of a first start do not listen, so the role is asked afterwards.
-                if !database.is_listening(pod).await.unwrap_or(false) {
-                    return Ok(Found::when(false));
+                match database.is_listening(pod).await {
+                    Ok(true) => {}
+                    Ok(false) => return Ok(Found::when(false)),
+                    Err(error) => return Ok(Found::Pending(error.to_string())),
                 }
                 let may_be_temporary = listens_since.get_or_insert_with(Instant::now).elapsed() < first_start.patience();
                 if may_be_temporary && !database.first_process(pod).await.is_some_and(|name| first_start.has_ended_with(&name)) {
