@@ -86,12 +86,14 @@ async fn a_database_that_already_runs_comes_under_a_policy_as_written() -> Outco
     let at = |name: &str| folder.path().join(name).display().to_string();
     let save = |name: &str, text: &str| fs::write(at(name), text).map_err(|error| Failure::Run(at(name), error));
     namespace::not_enabled("runs-already", async |ns| {
-        save("statefulset.yaml", &read("examples/redis-failover/statefulset.yaml")?.replace("redis-sts", "redis"))?;
+        // As in charts, the other pods start as replicas of the first one.
+        let follows_first = r#"[sh, -c, '[ "$(hostname)" = redis-0 ] || set -- "$@" --replicaof redis-0.redis-service 6379; exec "$0" "$@"', redis-server,"#;
+        let example = read("examples/redis-failover/statefulset.yaml")?.replace("redis-sts", "redis");
+        save("statefulset.yaml", &example.replace("args: [redis-server,", &format!("command: {follows_first}")))?;
         ns.kubectl.run(&["apply", "-f", &at("statefulset.yaml")]).await?.ok()?;
         ns.ready("redis-0").await?;
         for replica in ["redis-1", "redis-2"] {
             ns.ready(replica).await?;
-            ns.kubectl.exec(replica, &["redis-cli", "replicaof", "redis-0.redis-service", "6379"]).await?;
             eventually("the replica follows", async || follows(ns, replica).await).await?;
         }
         assert_eq!(ns.kubectl.exec("redis-0", &["redis-cli", "set", "order", "7"]).await?, "OK\n");
