@@ -3,7 +3,8 @@
 # `make image` writes the same image without a container engine.
 ARG RUST_IMAGE=rust:1.95.0-bookworm
 
-FROM --platform=${BUILDPLATFORM:-linux} $RUST_IMAGE AS build
+# A builder that does not set BUILDPLATFORM, such as Docker without BuildKit, has to run on amd64.
+FROM --platform=${BUILDPLATFORM:-linux/amd64} $RUST_IMAGE AS build
 ARG TARGETARCH
 # `dev` compiles faster, but is not for production.
 ARG PROFILE=release

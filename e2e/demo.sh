@@ -105,10 +105,10 @@ kubectl get priorityclass stateful-guardian-database > /dev/null 2>&1 || note cl
 run guardian guard -n demo redis --yes
 
 step "What the webhook has added to the StatefulSet, and its line in the audit trail" "guardian explain -n demo redis"
-columns='INIT:..initContainers[*].name,PRIORITY:..priorityClassName,PRESTOP:..preStop.exec.command'
+columns='INIT:..initContainers[*].name,PRIORITY:..priorityClassName,VOLUMES:..template.spec.volumes[*].name'
 run kubectl -n demo get statefulset redis -o custom-columns="$columns"
-echo "$dim\$ guardian audit -n demo | grep Injected$off"
-guardian audit -n demo | grep Injected
+echo "$dim\$ guardian audit -n demo --reason Injected | tail -n 1$off"
+guardian audit -n demo --reason Injected 2> /dev/null | tail -n 1 | grep patched
 
 step "Kill the replica redis-1 with SIGKILL" "kubectl -n demo describe pod kill redis-1"
 rejoins() { guardian history -n demo redis 2> /dev/null | grep -cE 'redis-1 .* rejoin +[0-9]+ +Succeeded' || true; }

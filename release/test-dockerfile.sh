@@ -43,9 +43,9 @@ describe() { # archive
   jq -r '.[0].Layers[]' "$folder/manifest.json" | xargs -I{} tar --numeric-owner -tvf "$folder/{}" | awk '{ print $1, $2, $6 }' | sort -u
 }
 
-cargo fetch --quiet --locked
-make_stand_in
-for arch in "${architectures[@]}"; do
+# It has a shell of its own, because the variables of one architecture do not fit the next.
+check_image() ( # architecture
+  arch=$1
   # This installs Rust's library for the architecture, and sets the emulator.
   # shellcheck source=/dev/null
   ARCH=$arch . release/cross.sh
@@ -61,4 +61,8 @@ for arch in "${architectures[@]}"; do
   ARCH=$arch "$HERE/image.sh" "$T/made-$arch" "$files/bin/guardian" "$files/guardian-hook" > /dev/null
   diff <(describe "$T/$arch.tar") <(describe "$T/made-$arch/stateful-guardian.tar")
   say "the Dockerfile builds the image for $arch"
-done
+)
+
+cargo fetch --quiet --locked
+make_stand_in
+for arch in "${architectures[@]}"; do check_image "$arch"; done
