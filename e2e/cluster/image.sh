@@ -1,7 +1,8 @@
 #!/bin/bash
 # image.sh DIRECTORY GUARDIAN HOOK: writes DIRECTORY/stateful-guardian.tar, a docker-archive of localhost/stateful-guardian:dev or of IMAGE.
 # The image has the two static programs, at the paths that the Dockerfile gives them, and DIRECTORY gets stripped copies of both.
-# The same programs give the same bytes. Until the new archive is complete, readers get the previous one.
+# The archive is reproducible: its bytes depend only on the two programs, the name and the architecture. It replaces the previous
+# archive only when it is complete.
 # For another architecture, ARCH is its name, and STRIP its program strip.
 set -euo pipefail
 # shellcheck source=/dev/null
