@@ -236,7 +236,7 @@ impl Driver {
         self.record(Exchange { fills: self.exchange.fills + 1, ..self.exchange.clone() }).await?;
         let work = async {
             if is_repeated {
-                self.remove_new_files(files::Server::Stopped).await?;
+                self.remove_new_files(files::Database::Stopped).await?;
             }
             filling.fill(self).await
         };

@@ -98,3 +98,16 @@ fn replace(value: &mut Value, key: &str, image: &str, namespace: &str) {
         _ => {}
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_guardian_and_its_jobs_reach_dns_and_the_api_servers_on_the_same_ports() {
+        let policies = network_policies(NAMESPACE, &[], None).unwrap();
+        let shared = policies.iter().find(|policy| policy.name() == "guardian").unwrap();
+        let of_jobs = json!([network::to_dns(), network::to_ports(&network::HTTPS_AND_API_SERVERS)]);
+        assert_eq!(shared.as_json()["spec"]["egress"], of_jobs);
+    }
+}

@@ -24,7 +24,7 @@ const START_BESIDE: Duration = Duration::from_mins(2);
 
 /// The state of the database on the volumes.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Server {
+pub(super) enum Database {
     Stopped,
     Running,
 }
@@ -35,8 +35,11 @@ impl Driver {
         match self.exchange.swap() {
             Swap::Rename(steps) => self.rename(&steps).await?,
             Swap::RemoveCopy => {
-                // The old database can start all the same. The removal is tried again when it runs.
-                self.exchange.keeps_copy = self.remove_new_files(Server::Stopped).await.is_err();
+                let removed = self.remove_new_files(Database::Stopped).await;
+                if let Err(error) = &removed {
+                    say!("Warning: the incomplete copy is not removed yet. That is tried again when the database runs: {error}");
+                }
+                self.exchange.keeps_copy = removed.is_err();
             }
             Swap::Nothing => {}
         }
@@ -60,8 +63,8 @@ impl Driver {
     }
 
     /// Removes what an unfinished attempt has created.
-    pub(super) async fn remove_new_files(&self, server: Server) -> Result<(), Failure> {
-        let mut all = self.swap_pods(&self.templates().await?, SideName::Old, server == Server::Running).await?;
+    pub(super) async fn remove_new_files(&self, database: Database) -> Result<(), Failure> {
+        let mut all = self.swap_pods(&self.templates().await?, SideName::Old, database == Database::Running).await?;
         all.retain(|volumes| volumes.pod == self.exchange.new.first_pod());
         self.remove_workers().await?;
         self.start_swap_pods(&all).await?;
@@ -72,7 +75,7 @@ impl Driver {
     /// Removes the record of an exchange that has changed nothing, but only after its files.
     pub(super) async fn forget_failed_attempt(&self) -> Result<(), Failure> {
         if self.exchange.keeps_copy {
-            let removed = timeout(START_BESIDE, self.remove_new_files(Server::Running)).await;
+            let removed = timeout(START_BESIDE, self.remove_new_files(Database::Running)).await;
             self.remove_workers().await?;
             removed.map_err(|_| "no further pod can mount the volume of the running database")??;
         }

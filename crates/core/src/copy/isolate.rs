@@ -8,8 +8,9 @@ use serde_json::{Value, json};
 
 use super::beside::INSTANCE;
 use super::detach::edit_policy;
+use super::purpose::Callers;
 use super::source::{ClusterInfo, Source, policy_in};
-use super::{Destination, Purpose, Request};
+use super::{Destination, Request};
 use crate::network;
 use crate::policy::{InitOrder, Selector};
 
@@ -38,11 +39,10 @@ pub(super) fn network_policy(source: &Source, request: &Request<'_>, cluster: &C
         egress.extend(cluster.api_servers.iter().map(to_api_server));
     }
     let guardian = json!({"namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": request.installation}}});
-    let ingress = match request.purpose {
-        _ if !rules.accepts_clients => Some(json!({"from": [own, guardian]})),
-        // The user has no NetworkPolicy for the namespace of a drill, but the cluster may deny all traffic there by default.
-        Purpose::Drill => Some(json!({})),
-        _ => None,
+    let ingress = match rules.callers {
+        Callers::Own => Some(json!({"from": [own, guardian]})),
+        Callers::All => Some(json!({})),
+        Callers::LeftToUser => None,
     };
     let spec = match ingress {
         Some(rule) => json!({"podSelector": pods, "policyTypes": ["Ingress", "Egress"], "egress": egress, "ingress": [rule]}),

@@ -13,6 +13,17 @@ pub enum Purpose {
     Recovery,
 }
 
+/// Whom the NetworkPolicy of a copy admits.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Callers {
+    /// Only its own pods and the guardian.
+    Own,
+    /// Everybody. The user has no NetworkPolicy for the copy's namespace, but the cluster may deny all traffic there by default.
+    All,
+    /// The user's own NetworkPolicies decide.
+    LeftToUser,
+}
+
 /// One row of the table.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Rules {
@@ -30,8 +41,8 @@ pub(super) struct Rules {
     pub(super) removes_host_network: bool,
     /// Whether its pods may reach the API server, if they have a RoleBinding.
     pub(super) may_call_api_server: bool,
-    /// Whether others than its own pods and the guardian may connect to it.
-    pub(super) accepts_clients: bool,
+    /// Who may connect to its pods.
+    pub(super) callers: Callers,
     /// Whether the caller tests that NetworkPolicies are enforced. If they are not, a proof ends, and a drill warns. Without a test, there is always a warning.
     pub(super) tests_isolation: bool,
 }
@@ -49,12 +60,12 @@ impl Purpose {
             keeps_other_namespaces: self.pick([NO, NO, YES, YES]),
             removes_host_network: self.pick([NO, NO, YES, YES]),
             may_call_api_server: self.pick([YES, NO, NO, NO]),
-            accepts_clients: self.pick([YES, NO, YES, NO]),
+            callers: self.pick([Callers::All, Callers::Own, Callers::LeftToUser, Callers::Own]),
             tests_isolation: self.pick([YES, YES, NO, NO]),
         }
     }
 
-    const fn pick(self, [drill, proof, restore, recovery]: [bool; 4]) -> bool {
+    const fn pick<T: Copy>(self, [drill, proof, restore, recovery]: [T; 4]) -> T {
         match self {
             Self::Drill => drill,
             Self::Proof => proof,
