@@ -17,7 +17,7 @@ data:
   server.hcl: |
     disable_mlock = true
     listener "tcp" {
-      address = "0.0.0.0:8200"
+      address = "[::]:8200"
       tls_disable = true
     }
     storage "raft" {

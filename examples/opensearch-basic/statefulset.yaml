@@ -54,6 +54,10 @@ spec:
           valueFrom:
             fieldRef: {fieldPath: metadata.name}
         - {name: network.host, value: 0.0.0.0}
+        # A pod that has only an IPv6 address would otherwise publish 127.0.0.1.
+        - name: network.publish_host
+          valueFrom:
+            fieldRef: {fieldPath: status.podIP}
         - {name: discovery.seed_hosts, value: opensearch-headless}
         - {name: cluster.initial_cluster_manager_nodes, value: "opensearch-0,opensearch-1,opensearch-2"}
         # Memory-mapped files would need a higher vm.max_map_count on the nodes.
