@@ -43,10 +43,14 @@ jobs:
     runs-on: macos-15
     permissions:
       contents: write
+      id-token: write # for the keyless signature
     env:
       PUBLISHED: ${{ needs.publish.outputs.image }}
       GH_TOKEN: ${{ github.token }}
     steps:
     - uses: actions/checkout@v4
     - run: test -n "$PUBLISHED" && release/macos.sh dist
+    # This archive names the digest of the published image, so it comes too late for SHA256SUMS.
+    - uses: sigstore/cosign-installer@v4.0.0
+    - run: for archive in dist/*.tar.gz; do cosign sign-blob --yes --bundle "$archive.sigstore.json" "$archive"; done
     - run: gh release upload "$GITHUB_REF_NAME" dist/*
