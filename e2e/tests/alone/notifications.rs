@@ -61,6 +61,17 @@ async fn until_delivery_is_reported() -> Outcome {
     .await
 }
 
+/// A refused message is repeated every 30 s, so three repetitions take longer than the minute between two heartbeats.
+async fn expect_no_heartbeat(receiver: &Receiver) -> Outcome {
+    let count = |request: &str| receiver.log().matches(request).count();
+    let heartbeats = count("GET /token/beat");
+    let refusals = count("503 POST /token");
+    let is_repeated = async || expect(count("503 POST /token") >= refusals + 3, &receiver.log());
+    patiently(async || eventually("the message is repeated", is_repeated).await).await?;
+    assert_eq!(count("GET /token/beat"), heartbeats, "{}", receiver.log());
+    Ok(())
+}
+
 async fn turn_off() -> Outcome {
     scale_webhook("2").await?;
     let container = json!({"name": "controller", "args": ["controller"], "volumeMounts": null});
@@ -98,8 +109,7 @@ async fn story(ns: &Namespace) -> Outcome {
     until_it_has("503 POST /token").await?;
     scale_webhook("0").await?;
     until_delivery_is_reported().await?;
-    let heartbeats = receiver.log().matches("GET /token/beat").count();
-    assert!(heartbeats <= 2, "{}", receiver.log());
+    expect_no_heartbeat(&receiver).await?;
     receiver.come_up();
     let webhook = format!("`{}/guardian-webhook/webhook-unreachable`", installation());
     until_it_has(&format!("Problem {webhook}")).await?;
