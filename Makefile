@@ -11,7 +11,7 @@ ifeq ($(wildcard $(built)/*/debug/incremental/*),)
 export CARGO_INCREMENTAL ?= 0
 endif
 
-.PHONY: help build listings unpack pack fetch fmt lint check stages due scripts programs dumps histories twins unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-rest test-all test-vm test-long engines e2e release release-test release-arm64-test dockerfile-test publish publish-test demo demo-down tools bench bench-build bench-create bench-stop bench-policies bench-update bench-failover bench-switchover bench-idle-cost bench-collect bench-dump bench-point-in-time bench-quiet-week bench-backup-load bench-migration bench-fleet bench-instructions bench-instructions-update
+.PHONY: help build listings unpack fetch fmt lint check stages scripts programs dumps histories twins unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-rest test-all test-vm test-long engines e2e release release-test release-arm64-test dockerfile-test publish publish-test demo demo-down tools bench bench-build bench-create bench-stop bench-policies bench-update bench-failover bench-switchover bench-idle-cost bench-collect bench-dump bench-point-in-time bench-quiet-week bench-backup-load bench-migration bench-fleet bench-instructions bench-instructions-update
 
 help: ## This list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -24,18 +24,15 @@ fmt: ## Format the code
 	cargo fmt --all
 
 generator = cargo run --quiet --locked --package guardian-generator --
-listings: ## Write the test stages, test modules and the manual's table of the built-in policies in engines/
+listings: ## Write the test modules and the manual's table of the built-in policies in engines/
 	$(generator) listings
 
-unpack: ## Write every version of the built-in policies, and its scripts as a pod gets them, to target/policies
+unpack: ## Write the built-in policies and their released texts, with the scripts as a pod gets them, to target/policies
 	rm -rf $(built)/policies
 	$(generator) unpack $(built)/policies
 
-pack: ## At a release: keep the newest version of each built-in policy in engines/*/released
-	$(generator) pack
-
-check: ## What to run before a change lands, in 15 minutes: lints, tests, and on a cluster what the change touches. Debian 12, as root
-	@.ci/run-stages.sh check
+check: ## What to run before a commit: make test, the lints, and the suite that tests the change: make check STAGES=admission
+	@.ci/run-stages.sh -- test lint $(STAGES)
 
 stages: ## The named stages of .ci/stages.sh: make stages STAGES="lint kafka"
 	@.ci/run-stages.sh -- $(STAGES)
@@ -57,8 +54,8 @@ sample = SWEEP_ONE_IN=30 PROPTEST_CASES=50
 test_programs = admission integration rotate runner
 later_libraries = stateful-guardian guardian-bench-core guardian-bench-admission
 later_tests = lifecycle::tests::model exchange::model after_any_fault any_call every_command_of_ours
-# These need further programs, or are the two largest models.
-only_in_unit = in_lua with_jq whatever_the_order_nothing_is_started_twice whoever_wrote_it_meanwhile
+# These need further programs, or are the largest models.
+only_in_unit = in_lua with_jq lifecycle::tests::model::tests::running whoever_wrote_it_meanwhile two_faults_reveal a_replica_that_goes_meanwhile
 packages = --locked --workspace --exclude guardian-e2e --exclude guardian-script-tests
 libraries = $(packages) $(later_libraries:%=--exclude %)
 inside = MAKEFLAGS= $(sample) cargo test $(libraries) --lib
@@ -140,17 +137,14 @@ fuzz-short: ## Each fuzz target for a number of inputs
 e2e: tools ## The cluster tests without the databases, on our own cluster. With KUBECONFIG, those that work on any cluster
 	@$(if $(KUBECONFIG),e2e/suite.sh portable,.ci/run-stages.sh smoke runner-size admission commands metrics drills lifecycle lost-node disruptions installation manual)
 
-test-all: ## Every stage that is due, on real clusters; MINUTES=90 limits its time, and RELEASE=1 adds the sampled ones. Debian 12, as root
+test-all: ## Every stage, once for a release; FROM=STAGE continues an earlier run. Debian 12, as root
 	@.ci/run-stages.sh all
-
-due: ## List the stages that are due, and count the passes
-	@.ci/run-stages.sh due
 
 rotation: ## CA and leaf replaced as fast as the rules allow, for two minutes under load (`make test-all`: 20 s)
 	@GUARDIAN_ROTATION_SECONDS=120 .ci/run-stages.sh rotation
 
-upgrade: ## The upgrades from all released versions to this one and back, under running databases
-	@.ci/run-stages.sh upgrade old-upgrades every-upgrade
+upgrade: ## The upgrade from the last release to this version and back, under running databases
+	@.ci/run-stages.sh upgrade
 
 test-vm: ## What only a machine of its own can show, in virtual ones: cgroup v2, a node that is rebooted or shut down
 	@$(MAKE) --no-print-directory image PROFILE=dev
@@ -236,7 +230,7 @@ release-arm64-test: ## Do the arm64 programs in dist/ work under QEMU?
 dockerfile-test: ## Does the Dockerfile build the image? With buildah and a stand-in for the Rust image; needs root: make dockerfile-test ARCHS=amd64
 	@release/test-dockerfile.sh $(or $(ARCHS),amd64 arm64)
 
-publish: ## Build, sign and push a release, if every stage has passed: make publish REGISTRY=registry.example.com/team KEY=cosign.key
+publish: ## Build, sign and push a release, after make test-all has passed: make publish REGISTRY=registry.example.com/team KEY=cosign.key
 	@release/publish.sh $(or $(DIST),dist)
 
 publish-test: ## Publish to a registry on loopback, verify that, install it in a cluster of its own, and guard a database; needs root

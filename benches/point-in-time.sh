@@ -82,7 +82,7 @@ back_up() {
 }
 
 restore() {
-  measure guardian-restore "$guardian" restore -n "$ns" postgres --to-time "$(last_moment)" --to restored
+  measure guardian-restore "$guardian" restore time -n "$ns" postgres --to-time "$(last_moment)" --to restored
   kubectl -n "$ns" delete pod restored > /dev/null
   # Its files are deleted with its volume, which must not slow the other tool down.
   while kubectl get persistentvolumes -o jsonpath='{.items[*].spec.claimRef.name}' | grep -q restored-data; do sleep 1; done

@@ -27,7 +27,7 @@ for _ in $(seq "${ROUNDS:-3}"); do
   for weeks in 0 1; do
     sync
     began=$EPOCHREALTIME
-    "$guardian" restore -n "$ns" postgres --to-time "${moments[$weeks]}" --to restored > "$work/output" 2>&1 || { cat "$work/output" >&2; exit 1; }
+    "$guardian" restore time -n "$ns" postgres --to-time "${moments[$weeks]}" --to restored > "$work/output" 2>&1 || { cat "$work/output" >&2; exit 1; }
     ended=$EPOCHREALTIME
     grep 'through the API server' "$work/output" >&2 || true
     [ "$(kubectl -n "$ns" exec restored -- psql -Atc 'select count(*) from rows')" = $((weeks * days * 359)) ]

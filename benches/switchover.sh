@@ -1,7 +1,7 @@
 #!/bin/bash
 # switchover.sh [EXAMPLE...]: the pause that the clients of `guardian drill` see when the primary is evicted, divided into phases, on the
 # cluster of KUBECONFIG. Each figure is the median of ROUNDS (5), with the lowest and the highest value. The client and the cluster must
-# have the same clock. GUARDIAN is another binary, and VERSION an earlier version of the policies, such as 1.
+# have the same clock. GUARDIAN is another binary.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 [ $# -gt 0 ] || set -- postgres redis-failover
@@ -21,7 +21,7 @@ row() { printf '%-16s%20s%20s%20s%20s%14s\n' "$@"; }
 
 row DATABASE 'LONGEST PAUSE' 'UNTIL HOOK ENDS' 'UNTIL ENDPOINT' 'UNTIL NEXT WRITE' 'WRITES LOST'
 for example; do
-  sed "${VERSION:+/^    from: /s/@.*/@$VERSION/}" "examples/$example/policy.yaml" > "$work/policy.yaml"
+  cp "examples/$example/policy.yaml" "$work/policy.yaml"
   "$guardian" drill -f "examples/$example/statefulset.yaml" -f "$work/policy.yaml" "${incidents[@]}" -o json > "$work/report"
   jq -r --slurpfile endpoints "$work/endpoints" '
     def time: capture("(?<whole>[^.Z]*)(?<part>\\.[0-9]*)?") | (.whole + "Z" | fromdate) + ("0" + (.part // "") | tonumber);

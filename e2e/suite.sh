@@ -22,10 +22,10 @@ volumes='test(/^volumes::/)'
 notifications='test(/^notifications::/)'
 lost_node='test(lost_primary::)'
 shared_folders=$(modules backups::folders)
+stored_backups=$(modules backups::released)
+backup_and_restore='test(backups::postgres::a_single_pod_outgrows_its_disk)'
 kubelet='test(/^kubelet::/)'
 rotation='test(alone_certificates_are_rotated)'
-upgrade='(test(alone_an_upgrade) and test(the_last_release))'
-chain='test(/^upgrade::/)'
 tight='test(/^tight::/)'
 tight_exchanges='test(/^tight::exchanges::/)'
 one_incident='test(/^engines::one_incident::/)'
@@ -70,14 +70,13 @@ leaving() {
   e2e/registry.sh e2e/nextest.sh "$leaving_alone" --test-threads 1
 }
 
-upgrade_from() { # filter, arguments of released.sh...
-  local release
-  GUARDIAN_RELEASED=$(e2e/released.sh "${@:2}")
+upgrade() {
+  GUARDIAN_RELEASED=$(e2e/released/build.sh)
   export GUARDIAN_RELEASED
-  while read -r release; do e2e/cluster/image-load.sh "$release/stateful-guardian.tar"; done <<< "$GUARDIAN_RELEASED"
+  e2e/cluster/image-load.sh "$GUARDIAN_RELEASED/stateful-guardian.tar"
   e2e/cluster/databases.sh postgres
   e2e/restic/install.sh
-  one_at_a_time "$1"
+  one_at_a_time "$upgrades"
 }
 
 # The README's first command, as on the cluster of a user, where the guardian is installed already, and stays. With its kubeconfig
@@ -143,7 +142,9 @@ case ${1:-} in
   data) e2e/cluster/databases.sh postgres postgres-basic && e2e/nextest.sh "$(modules data first_steps groups inspection lost_data)" ;;
   leaving) leaving ;;
   lifecycle) e2e/cluster/databases.sh postgres galera && e2e/nextest.sh "$lifecycle - $smoke" ;;
-  backups) e2e/cluster/databases.sh postgres postgres-basic galera && e2e/restic/install.sh && e2e/nextest.sh "$(modules backups) - $shared_folders" ;;
+  backups) e2e/cluster/databases.sh postgres postgres-basic galera && e2e/restic/install.sh && e2e/nextest.sh "$(modules backups) - $shared_folders - $stored_backups - $backup_and_restore" ;;
+  backup-and-restore) e2e/cluster/databases.sh postgres && e2e/restic/install.sh && e2e/nextest.sh "$backup_and_restore" ;;
+  stored-backups) e2e/cluster/databases.sh postgres && e2e/restic/install.sh && e2e/nextest.sh "$stored_backups" ;;
   shared-folders) e2e/cluster/databases.sh postgres postgres-basic && e2e/restic/install.sh && e2e/nextest.sh "$shared_folders" ;;
   point-in-time) e2e/cluster/databases.sh postgres && e2e/restic/install.sh && e2e/nextest.sh "$(modules point_in_time)" --test-threads 2 ;;
   migrations) e2e/cluster/databases.sh postgres postgres-basic galera && e2e/nextest.sh "$(modules migrations)" --test-threads 2 ;;
@@ -158,16 +159,12 @@ case ${1:-} in
   task-pages) e2e/cluster/databases.sh postgres postgres-basic && e2e/nextest.sh "$(modules task_pages)" ;;
   own-policy) e2e/consul/install.sh && e2e/restic/install.sh && e2e/nextest.sh "$(modules advice own_policy)" --test-threads 3 ;;
   rotation) one_at_a_time "$rotation" ;;
-  upgrade) upgrade_from "$upgrade" --last ;;
-  # The first release beside the last one, and then the first releases with backups and with an archive.
-  old-upgrades) upgrade_from "$chain" 3e0d602 --last; upgrade_from "$upgrades - $upgrade - $chain" 53dbf33 5a9bc43 ;;
-  every-upgrade) upgrade_from "$chain" ;;
   running-out) e2e/cluster/databases.sh postgres && e2e/nextest.sh "$(modules running_out)" && one_at_a_time "$notifications" ;;
   tight) e2e/cluster/databases.sh postgres && e2e/restic/install.sh && one_at_a_time "$tight - $tight_exchanges" ;;
   tight-exchanges) e2e/cluster/databases.sh postgres postgres-basic && e2e/restic/install.sh && one_at_a_time "$tight_exchanges" ;;
   full-policies) e2e/cluster/databases.sh etcd galera kafka mongodb mysql rabbitmq zookeeper && e2e/nextest.sh "$one_incident" ;;
   engine) engine "${2:?the name of a folder in engines/}" ;;
   charts) charts "${2:?the name of a folder in engines/}" ;;
-  demo | managed | oldest | portable) "$1" ;;
+  demo | managed | oldest | portable | upgrade) "$1" ;;
   *) echo "suite.sh: there is no suite '${1:-}'. .ci/stages.sh lists them" >&2 && exit 2 ;;
 esac

@@ -1,6 +1,6 @@
 //! stateful-guardian: operator-grade life cycle for a StatefulSet you did not write.
 //!
-//! This crate is the command line. It also starts the [`webhook`] and the [`controller`], which are crates of their own.
+//! This crate is the command line. It also starts the webhook and the controller, which are crates of their own.
 //!
 //! | module | what |
 //! |---|---|
@@ -19,7 +19,3 @@ mod dashboard;
 mod ops;
 mod servers;
 mod watched;
-
-pub use guardian_controller as controller;
-pub use guardian_webhook as webhook;
-pub use guardian_webhook::server;

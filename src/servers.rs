@@ -3,7 +3,6 @@
 pub(crate) mod certs;
 mod client;
 pub(crate) mod controller;
-mod log_filter;
 pub(crate) mod notify;
 pub(crate) mod webhook;
 
@@ -40,8 +39,7 @@ fn run<F>(process: &Process<'_>, retries: Retries, body: impl FnOnce(Client, Can
 where
     F: Future<Output = Result<(), Failure>>,
 {
-    let filter = EnvFilter::try_new(log_filter::with_moved_modules(process.log))
-        .map_err(|error| format!("invalid log filter: {error}"))?;
+    let filter = EnvFilter::try_new(process.log).map_err(|error| format!("invalid log filter: {error}"))?;
     let log = tracing_subscriber::fmt().json().flatten_event(true).with_env_filter(filter).with_writer(io::stderr);
     // Errors in writing the log would be reported on standard error too, and end the process if that is closed.
     log.log_internal_errors(false).init();

@@ -8,7 +8,11 @@ permissions:
   contents: read
 
 jobs:
+  tests:
+    uses: ./.github/workflows/tests.yaml
+
   publish:
+    needs: tests
     runs-on: ubuntu-24.04
     permissions:
       contents: write

@@ -7,6 +7,7 @@ on:
   schedule:
   - cron: '17 2 * * 0'
   workflow_dispatch:
+  workflow_call:
 permissions:
   contents: read
 
@@ -18,7 +19,10 @@ jobs:
     steps:
     - uses: actions/checkout@v4
     - id: list
-      run: echo "stages=$(.ci/list-stages.sh)" >> "$GITHUB_OUTPUT"
+      run: echo "stages=$(.ci/list-stages.sh "$TIER")" >> "$GITHUB_OUTPUT"
+      env:
+        # A change gets the fixed stages. All stages run each week, on request, and for a release.
+        TIER: ${{ contains(fromJSON('["push", "pull_request"]'), github.event_name) && github.ref_type != 'tag' && 'fixed' || '' }}
 
   stage:
     needs: list
@@ -27,12 +31,11 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # A change gets the quick stages. All of them run each week, and on request.
-        stage: ${{ fromJSON(contains(fromJSON('["schedule", "workflow_dispatch"]'), github.event_name) && needs.list.outputs.stages || '["test", "test-rest", "lint", "scripts", "smoke", "lifecycle"]') }}
+        stage: ${{ fromJSON(needs.list.outputs.stages) }}
     steps:
     - uses: actions/checkout@v4
       with:
-        fetch-depth: 0 # The upgrade tests build the earlier releases.
+        fetch-depth: 0 # The upgrade tests build the last release.
     - uses: actions/setup-go@v5
       with:
         go-version: stable

@@ -12,10 +12,9 @@ import (
 
 	core "k8s.io/api/core/v1"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 )
 
-const notifySecret = "fleet-notify"
+const notifySecret = "notify"
 
 // listed matches the controller's list requests.
 var listed = regexp.MustCompile(`(?m)^apiserver_flowcontrol_dispatched_requests_total\{.*flow_schema="fleet-lists".*\} (\S+)$`)
@@ -40,22 +39,22 @@ func (f *fleet) turnNotificationsOn(ctx context.Context) (<-chan string, error) 
 	if _, err := f.client.CoreV1().Secrets(installation).Create(ctx, secret, meta.CreateOptions{}); err != nil {
 		return nil, err
 	}
-	volumes := fmt.Sprintf(`[{"name": "notifications", "secret": {"secretName": %q}}]`, notifySecret)
-	return messages, f.patchController(ctx, volumes, `["controller", "--notifications=/notifications"]`,
-		`[{"name": "notifications", "mountPath": "/notifications"}]`)
+	return messages, restartController(ctx)
 }
 
 func (f *fleet) turnNotificationsOff(ctx context.Context) error {
-	if err := f.patchController(ctx, "null", `["controller"]`, "null"); err != nil {
+	if err := show(ctx, "kubectl", "-n", installation, "delete", "--ignore-not-found", "secret/"+notifySecret); err != nil {
 		return err
 	}
-	return show(ctx, "kubectl", "-n", installation, "delete", "--ignore-not-found", "secret/"+notifySecret, "lease/guardian-notifications")
+	if err := restartController(ctx); err != nil {
+		return err
+	}
+	return show(ctx, "kubectl", "-n", installation, "delete", "--ignore-not-found", "lease/guardian-notifications")
 }
 
-func (f *fleet) patchController(ctx context.Context, volumes, arguments, mounts string) error {
-	patch := fmt.Appendf(nil, `{"spec": {"template": {"spec": {"volumes": %s, "containers": [{"name": "controller", "args": %s, "volumeMounts": %s}]}}}}`,
-		volumes, arguments, mounts)
-	if _, err := f.client.AppsV1().Deployments(installation).Patch(ctx, account, types.StrategicMergePatchType, patch, meta.PatchOptions{}); err != nil {
+// restartController lets the controller see at once whether the Secret exists.
+func restartController(ctx context.Context) error {
+	if err := show(ctx, "kubectl", "-n", installation, "rollout", "restart", "deployment", account); err != nil {
 		return err
 	}
 	return show(ctx, "kubectl", "-n", installation, "rollout", "status", "deployment", account, "--timeout=5m")

@@ -78,7 +78,7 @@ inject_shell() {
 # serve POD COMMAND... starts a server.
 serve() { in_pod "$@" < /dev/null >> "$1.log" 2>&1 & }
 
-# script_of POLICY SCRIPT prints a script as a pod gets it. POLICY is NAME for the newest version, or NAME@N.
+# script_of POLICY SCRIPT prints a script as a pod gets it. POLICY is NAME for the present text, or NAME@N for a released one.
 script_of() { cat "$UNPACKED_POLICIES/$1/$2"; }
 
 # script_for TASK prints the script that the first of `policies` runs for a task. `policy_version` selects an earlier version.

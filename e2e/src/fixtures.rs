@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
 
-use guardian_core::names;
 use guardian_core::policy::Engine;
+use guardian_generator::Released;
+use guardian_objects::names;
 use serde_json::{Value, json};
 
 use crate::page::root;
@@ -85,4 +86,21 @@ pub fn application(name: &str, replicas: u32) -> Value {
 #[must_use]
 pub fn whole_policy(example: &str) -> &'static str {
     Engine::find(example).map_or("", Engine::example)
+}
+
+/// The ConfigMap of a policy for one StatefulSet, with all scripts of a released text such as `postgres-basic@4`.
+///
+/// # Errors
+/// If there is no such text.
+pub fn released_copy(name: &str, set: &str, from: &str) -> Outcome<Value> {
+    let unreadable = |error: guardian_generator::Error| Failure::Unexpected(error.to_string());
+    let released = Released::all(&root()).map_err(unreadable)?.into_iter().find(|text| text.name() == from);
+    let released = released.ok_or_else(|| Failure::Unexpected(format!("{from} was not released")))?;
+    let mut data = guardian_generator::manifest::data(&released.manifest().map_err(unreadable)?);
+    let text = data.remove(names::POLICY_KEY).unwrap_or_default();
+    let is_selector =
+        |line: &&str| ["selector:", "  matchLabels:", "    app: "].iter().any(|beginning| line.starts_with(beginning));
+    let text = Vec::from_iter(text.lines().filter(|line| !is_selector(line))).join("\n") + &format!("\nstatefulSets: [{set}]\n");
+    let scripts: Vec<(&str, &str)> = data.iter().map(|(key, script)| (key.as_str(), script.as_str())).collect();
+    Ok(policy(name, &text, &scripts))
 }

@@ -32,7 +32,7 @@ mod wait;
 
 pub use disks::expandable;
 pub use failure::{Failure, Outcome};
-pub use fixtures::{application, example, manifest, policy, whole_policy};
+pub use fixtures::{application, example, manifest, policy, released_copy, whole_policy};
 pub use kill::Signal;
 pub use kubectl::{Done, Kubectl, guardian, guardian_at, guardian_started, helm, shell, shell_within, unwrapped};
 pub use namespace::Namespace;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::FutureExt as _;
-use guardian_core::names;
+use guardian_objects::names;
 use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::api::core::v1::{self, Pod};
 use kube::api::{DeleteParams, PostParams};

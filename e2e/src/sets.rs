@@ -1,6 +1,6 @@
 //! StatefulSets: what was injected into them, and whether their pods are up to date.
 
-use guardian_core::names;
+use guardian_objects::names;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;

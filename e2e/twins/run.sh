@@ -3,7 +3,7 @@
 # was ever worse off. Needs root, but no cluster.
 #
 # The seed also chooses the version of PostgreSQL and the policy. RELEASED=1 runs postgres-basic@4 and postgres@5 instead, which fail.
-# RELEASED_INIT=true takes only their hook init, as a pod does that has not restarted since a change of `from`. That fails in some histories.
+# RELEASED_INIT=true takes only their hook init, as a pod does that has not restarted since an upgrade from 0.3.0. That fails in some histories.
 # The steps of a failed history are printed, and with VERBOSE=1 those of every history.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)

@@ -31,4 +31,3 @@ drill:
   list: {script: drill.sh}
   members: {script: drill.sh}
   fill: {script: drill.sh}
-sharedFunctions: true

@@ -18,20 +18,7 @@ manifest:
   - scripts/go-on-alone.sh
   - ../etcd-basic/scripts/backup.sh
   - scripts/drill.sh
-versions:
-- revision: "065e27bb5ce65b6e"
-  released: ade2194aa65a157e92a3ee994ed757cf659bdf78c71fb89b4dad8f568b441f77
-  harm: can delete a volume's data without a quorum, and lets a restored volume vote with its old Raft log
-- revision: "996234e44d26f12d"
-  released: faf96a057bff2b35f6ef5d0c2701f0878bf1d5335f706034cd3c5b3764226aca
-  corrects: data is deleted only once the other members show a quorum, and rejoin waits until the member has caught up
-  worksBeside: [1]
-- revision: "0dfe9d9460e1af83"
-  released: 99c1b1702a2f38e347c208c60f4b8dd4e39c2061c545870fb95d783597be4e4e
-  corrects: backups work in images without a shell, and name the users, roles and leased keys that they lack
-  worksBeside: [1, 2]
 needs:
-- {variable: POD_NAME, versions: [1], write: set it from metadata.name}
 - {variable: ETCD_NAME, write: "set it to the pod's name, and remove the flag --name if there is one: etcd refuses to start with both"}
 - variable: ETCD_DATA_DIR
   write: >-
@@ -52,6 +39,3 @@ needs:
   write: "this image's start script adds and removes members, too. Use this policy only for a StatefulSet that starts etcd itself, as in examples/etcd"
 - {not: ETCD_CERT_FILE, write: "the scripts connect without TLS, so this policy does not fit a cluster whose clients need TLS"}
 - {variable: ETCDCTL_USER, if: [ETCD_ROOT_PASSWORD], write: "set it to root:$(ETCD_ROOT_PASSWORD), below that variable, so that etcdctl can log in"}
-- {mount: /tmp, if: ['"readOnlyRootFilesystem":true'], versions: [1], write: mount an emptyDir there}
-stages:
-  incidents: {seconds: 300, sampled: true}

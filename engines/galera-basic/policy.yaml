@@ -13,7 +13,7 @@ writes: {script: writes.sh, every: 10s, timeout: 8s}
 # The chart's own init containers may move or upgrade the data, so the check runs after them.
 inject: {initOrder: last}
 hooks:
-  init: {script: check-data.sh, timeout: 10m, onFailure: block}
+  init: {script: check-data.sh, timeout: 10m, onFailure: block, onlyChecks: true}
   # A state transfer copies all data.
   rejoin: {script: synced.sh, timeout: 12h, firstStart: true}
 tasks:
@@ -39,4 +39,3 @@ drill:
   list: {script: drill.sh}
   members: {script: drill.sh}
   fill: {script: drill.sh}
-sharedFunctions: true

@@ -44,4 +44,3 @@ drill:
   list: {script: drill.sh}
   members: {script: drill.sh}
   fill: {script: drill.sh}
-sharedFunctions: true

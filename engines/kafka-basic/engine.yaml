@@ -31,20 +31,7 @@ manifest:
   - scripts/under-replicated.sh
   - scripts/preflight.sh
   - scripts/drill.sh
-versions:
-- revision: "72cdac87d95ae92b"
-  released: 84078854240d7b82cea58add2e46571129bb3c8128556df5852b9a2103e8c714
-- revision: "69781e0f4401f517"
-  released: 96ca856cff8f4c665e0cd36de0dd70363d87a4eae0ec1087524707115faeabec
-  corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
-  worksBeside: [1]
-- revision: a3dfa8ee868c5d13
-  released: 9d471a9163d3d980dcb6dab77c67aae8ed12f1fcd22ee4f31764ce36d97ba56d
-  corrects: its pods get a PriorityClass; its checks take less CPU
-  worksBeside: [1, 2]
 with:
   clientCertificate: {variable: CLIENT_CERTIFICATE_FILE, is: File, found: true, example: /etc/tls/client.crt}
   clientKey: {variable: CLIENT_KEY_FILE, is: File, found: true, example: /etc/tls/client.key}
   drillPort: {variable: DRILL_PORT, is: Port, found: true, example: "9092"}
-stages:
-  charts: {seconds: 150, sampled: true}

@@ -10,19 +10,10 @@ sameDatabaseAs: kafka-basic
 manifest:
   name: kafka-policy
   statefulSet: kafka
-  keepsUnusedFunctions: true
   scripts:
   - scripts/broker.sh
   - scripts/writes.sh
   - scripts/drill.sh
-versions:
-- revision: "d7ff43a8908d8f13"
-  released: 858a0e0dac47a49f5d493496eec17e584708649fd4e0cc06ddcb992b5388022d
-  harm: can start an empty broker that wipes partitions, and delete the only copy of a restored one
-- revision: "51fe4e426a3ae737"
-  released: 4696a438f4b1ea94127c70eafa670666e526da389e3a348944627c52d7e020a6
-  corrects: empty brokers that become leaders, deleted logs that no other broker has, and checks that ACLs or other node ids mislead
-  worksBeside: [1]
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /var/lib/kafka/data/logs}
 needs:
@@ -32,6 +23,3 @@ needs:
 - {not: "SASL_", uncertain: true, write: "the listener on 9092 has to be PLAINTEXT, for the hooks. If it is not, use kafka-basic"}
 - {not: ZOOKEEPER_CONNECT, write: "migrate to KRaft first"}
 - {not: StandardAuthorizer, uncertain: true, write: "allow User:ANONYMOUS to describe all topics and the cluster, for the hooks; if it may, ignore this"}
-- {mount: /tmp, if: ['"readOnlyRootFilesystem":true'], write: mount an emptyDir there, versions: [1]}
-stages:
-  incidents: {seconds: 900, sampled: true}

@@ -15,7 +15,7 @@ update: {strategy: guarded}
 # The chart's own init containers may move or upgrade the data, so the check runs after them.
 inject: {initOrder: last}
 hooks:
-  init: {script: check-data.sh, timeout: 10m, onFailure: block}
+  init: {script: check-data.sh, timeout: 10m, onFailure: block, onlyChecks: true}
   rejoin: {script: caught-up.sh, timeout: 1h, retries: 12, firstStart: true}
   switchover: {script: step-down.sh, target: "role:primary", timeout: 60s, retries: 2}
 writes: {script: writes.sh, every: 5s, timeout: 4s}
@@ -45,4 +45,3 @@ drill:
   list: {script: drill.sh}
   members: {script: drill.sh}
   fill: {script: drill.sh}
-sharedFunctions: true

@@ -16,7 +16,7 @@ writes: {script: writes.sh, every: 10s, timeout: 8s}
 # The chart's own init containers may move or upgrade the data, so the check runs after them.
 inject: {initOrder: last}
 hooks:
-  init: {script: check-data.sh, timeout: 10m, onFailure: block}
+  init: {script: check-data.sh, timeout: 10m, onFailure: block, onlyChecks: true}
   # A crash recovery, or a replica's backlog, can take hours.
   rejoin: {script: caught-up.sh, timeout: 12h, firstStart: true}
 tasks:
@@ -65,4 +65,3 @@ drill:
   session: {script: drill.sh}
   list: {script: drill.sh}
   fill: {script: drill.sh}
-sharedFunctions: true

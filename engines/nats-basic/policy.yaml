@@ -45,4 +45,3 @@ metrics:
 drill:
   write: {script: drill.sh}
   list: {script: drill.sh}
-sharedFunctions: true

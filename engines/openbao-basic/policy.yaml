@@ -43,4 +43,3 @@ metrics:
 drill:
   write: {script: drill.sh}
   list: {script: drill.sh}
-sharedFunctions: true

@@ -36,4 +36,3 @@ drill:
   write: {script: drill.sh}
   list: {script: drill.sh}
   members: {script: drill.sh}
-sharedFunctions: true

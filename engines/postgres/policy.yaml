@@ -69,6 +69,7 @@ tasks:
   store-password: {script: store-password.sh, target: "role:primary", timeout: 2m}
   reindex-collations: {script: reindex-collations.sh, target: "role:primary", timeout: 24h}
   reload-certificate: {script: certificate.sh, timeout: 1m, retries: 2}
+  set-connection-timeout: {script: connection-timeout.sh, timeout: 15s, retries: 5}
 monitor: {script: monitor.sh}
 metrics:
 - name: postgres_follows
@@ -76,6 +77,11 @@ metrics:
   help: "1 if this is the primary, or a replica that is connected to it"
   every: 10s
   script: follows.sh
+- name: postgres_connection_timeout_missing
+  type: gauge
+  help: "1 if this standby streams with a primary_conninfo that lacks tcp_user_timeout"
+  every: 30s
+  script: connection-timeout.sh
 - name: tls_certificate_expiry_timestamp_seconds
   type: gauge
   help: End of validity of the certificate that clients see
@@ -93,6 +99,9 @@ rules:
 - name: renewed-certificate
   when: {metric: tls_certificate_files_changed, above: 0}
   do: [{run: reload-certificate}]
+- name: missing-connection-timeout
+  when: {metric: postgres_connection_timeout_missing, above: 0}
+  do: [{run: set-connection-timeout}]
 # A standby that was ahead of a promoted one cannot follow it. When it is recreated, follow.sh rewinds it.
 - name: lost-its-primary
   when: {metric: postgres_follows, below: 1, for: 1m}
@@ -102,4 +111,3 @@ drill:
   session: {script: drill.sh}
   list: {script: drill.sh}
   fill: {script: drill.sh}
-sharedFunctions: true

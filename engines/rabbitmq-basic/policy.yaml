@@ -29,4 +29,3 @@ drill:
   list: {script: drill.sh}
   members: {script: drill.sh}
   fill: {script: drill.sh}
-sharedFunctions: true

@@ -19,18 +19,6 @@ manifest:
   - scripts/spread.sh
   - scripts/stop.sh
   - scripts/drill.sh
-versions:
-- revision: "1f1c9a9d395dbfe3"
-  released: c4d6d36246fc9545d9eadb4d5286e05248a62fa2e15d38445c3562d57cf98d16
-  harm: can delete the only replicas of a queue, and lets a restored volume outvote confirmed messages
-- revision: "a7e23a7b2422f698"
-  released: 36d934b5320b1a7f1ad9580d1b3b7cf000f24d547aaba56c153cca2d0e510857
-  corrects: data is deleted only once every queue has a majority without it, and rejoin waits until the replicas have caught up
-  worksBeside: [1]
-- revision: "becb8b299e1b92c0"
-  released: 0d4aff28dd23b844f02e3c46bfff491081c6e3402065021f34ff7111ba9fd837
-  corrects: a drill no longer fails because one attempt to list the messages has kept them
-  worksBeside: [1, 2]
 with:
   clientService: {variable: CLIENT_SERVICE, is: Service, example: rabbitmq-client}
 needs:
@@ -46,6 +34,3 @@ needs:
 - {word: Parallel, write: "set `podManagementPolicy: Parallel`"}
 - not: RABBITMQ_FORCE_BOOT
   write: "Bitnami's start script forms the cluster, too. Use this policy only for a StatefulSet with the official image, as in examples/rabbitmq"
-- {mount: /tmp, if: ['"readOnlyRootFilesystem":true'], versions: [1], write: mount an emptyDir there}
-stages:
-  incidents: {seconds: 900, sampled: true}

@@ -73,38 +73,9 @@ manifest:
   - scripts/backup-verify.sh
   - scripts/backup-inventory.sh
   - scripts/drill.sh
-versions:
-- revision: "5cee1e7c431937a6"
-  released: b041cebb2b0144bbe1d53fce3a1d25b353ab06ac10ebf2827436541ff604293f
-- revision: "6e324daeb380cec6"
-  released: 817b6fca032f54070cf16f8f3ed58adb5b4281e310bf4c5e2f92d8eb2c4bc5f6
-  corrects: a restore brings back module types and search indexes, Valkey dumps hash fields that expire, and expired keys fail no proof
-  worksBeside: [1]
-- revision: "79d4575688751c82"
-  released: 2610523bf67914e052b52ce88febb315f2fa38c3a3dddbfb7575ff7aa8a1b54a
-  corrects: a start without the data and a rejected password are reported, an update with a new password finishes, and a renewed certificate is served without a restart
-  worksBeside: [1, 2]
-- revision: "a4f358d480091ee6"
-  released: d94472a39c020b7caea4c5204e69f7be3a55710eef4979d4d4c47173c1223a0a
-  corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
-  worksBeside: [1, 2, 3]
-- revision: "450acf7121b82f2a"
-  released: 5326f1df67363134520cf14c503b6f5d41afb9e640f524ce3b1f58ce6c0a491a
-  corrects: a missing or failing program is an error, and never gives a wrong answer; it does not start on the half-moved files of a restore
-  worksBeside: [1, 2, 3, 4]
 with:
   port: {variable: HOOK_PORT, is: Port, example: "6379", found: true}
   user: {variable: HOOK_USER, is: Name, example: default, found: true}
   passwordFile: {variable: HOOK_PASSWORD_FILE, is: File, example: /etc/redis-secret/password, found: true}
   configFile: {variable: HOOK_CONFIG_FILE, is: File, example: /etc/redis/redis.conf, found: true}
   tlsFolder: {variable: HOOK_TLS_FOLDER, is: Folder, example: /etc/redis-tls, found: true}
-stages:
-  charts: {seconds: 180}
-  dumps:
-    redis: {seconds: 160}
-    redis-6: {seconds: 60}
-    redis-8: {seconds: 160}
-    redis-profiles: {seconds: 60}
-    valkey: {seconds: 160}
-    # The only build of Redis Stack that we can install is not from its makers.
-    redis-stack: {seconds: 150, onRequest: true}

@@ -19,7 +19,7 @@ identity: {script: inspect.sh, every: 10s}
 inspect: {script: inspect.sh, every: 30s, timeout: 20s}
 update: {strategy: guarded}
 hooks:
-  init: {script: check-data.sh, timeout: 10m, onFailure: block}
+  init: {script: check-data.sh, timeout: 10m, onFailure: block, onlyChecks: true}
   # The timeout includes the time in which Redis loads and copies its data.
   rejoin:
     script: rejoin.sh
@@ -79,4 +79,3 @@ drill:
   fill: {script: drill.sh}
   # Redis acknowledges a write before a replica or the disk has it.
   loss: unreplicated
-sharedFunctions: true

@@ -101,4 +101,3 @@ drill:
   session: {script: drill.sh}
   list: {script: drill.sh}
   fill: {script: drill.sh}
-sharedFunctions: true

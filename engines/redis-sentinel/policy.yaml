@@ -83,4 +83,3 @@ drill:
   fill: {script: drill.sh}
   # Redis acknowledges a write before a replica or the disk has it.
   loss: unreplicated
-sharedFunctions: true

@@ -61,4 +61,3 @@ drill:
   fill: {script: drill.sh}
   # Redis acknowledges a write before a replica has it.
   loss: unreplicated
-sharedFunctions: true

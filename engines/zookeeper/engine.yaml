@@ -9,7 +9,6 @@ sameDatabaseAs: zookeeper-basic
 manifest:
   name: zookeeper-policy
   statefulSet: zookeeper
-  keepsUnusedFunctions: true
   scripts:
   - scripts/configure.sh
   - scripts/vote.sh
@@ -19,14 +18,6 @@ manifest:
   - scripts/writes.sh
   - scripts/go-on-alone.sh
   - scripts/drill.sh
-versions:
-- revision: "efa8b482ee14f04a"
-  released: 7e27638f7c801b3d0bc73665635f0d1e04e21fe9c17442161b4d7e4b7c8a519d
-  harm: can delete a member's data if its member list is unreadable, and lets a restored volume vote with old data
-- revision: "a5a00a011a31c92b"
-  released: 66a0347ed82b0631194a33c928c3eeb24a2a56a73999458f18eeb0848ece76ae
-  corrects: no server votes with lost or outdated data, and rejoin waits until the member has synchronized with a leader
-  worksBeside: [1]
 with:
   clientService: {variable: CLIENT_SERVICE, is: Service, example: zookeeper-client}
 needs:
@@ -38,5 +29,3 @@ needs:
 - {word: Parallel, write: "set `podManagementPolicy: Parallel`"}
 - not: ZOO_SERVERS
   write: "for a new ensemble, remove it, because the hooks write the list of members. A running one needs it, and this policy cannot take it over"
-stages:
-  incidents: {seconds: 420, sampled: true}

@@ -10,7 +10,7 @@ data:
   policy.yaml: |
     apiVersion: stateful-guardian.io/v1alpha1
     kind: GuardianPolicy
-    from: etcd-basic@4
+    from: etcd-basic
     selector:
       matchLabels:
         app: etcd

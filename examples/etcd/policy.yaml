@@ -10,7 +10,7 @@ data:
   policy.yaml: |
     apiVersion: stateful-guardian.io/v1alpha1
     kind: GuardianPolicy
-    from: etcd@3
+    from: etcd
     selector:
       matchLabels:
         app: etcd

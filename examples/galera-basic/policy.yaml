@@ -10,7 +10,7 @@ data:
   policy.yaml: |
     apiVersion: stateful-guardian.io/v1alpha1
     kind: GuardianPolicy
-    from: galera-basic@5
+    from: galera-basic
     selector:
       matchLabels:
         app: galera

@@ -10,7 +10,7 @@ data:
   policy.yaml: |
     apiVersion: stateful-guardian.io/v1alpha1
     kind: GuardianPolicy
-    from: galera@5
+    from: galera
     selector:
       matchLabels:
         app: galera

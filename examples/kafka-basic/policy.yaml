@@ -10,7 +10,7 @@ data:
   policy.yaml: |
     apiVersion: stateful-guardian.io/v1alpha1
     kind: GuardianPolicy
-    from: kafka-basic@3
+    from: kafka-basic
     selector:
       matchLabels:
         app: kafka

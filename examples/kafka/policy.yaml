@@ -10,7 +10,7 @@ data:
   policy.yaml: |
     apiVersion: stateful-guardian.io/v1alpha1
     kind: GuardianPolicy
-    from: kafka@2
+    from: kafka
     selector:
       matchLabels:
         app: kafka

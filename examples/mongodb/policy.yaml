@@ -10,7 +10,7 @@ data:
   policy.yaml: |
     apiVersion: stateful-guardian.io/v1alpha1
     kind: GuardianPolicy
-    from: mongodb@5
+    from: mongodb
     selector:
       matchLabels:
         app: mongodb

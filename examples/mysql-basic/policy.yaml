@@ -10,7 +10,7 @@ data:
   policy.yaml: |
     apiVersion: stateful-guardian.io/v1alpha1
     kind: GuardianPolicy
-    from: mysql-basic@5
+    from: mysql-basic
     selector:
       matchLabels:
         app: mysql

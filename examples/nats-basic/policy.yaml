@@ -10,7 +10,7 @@ data:
   policy.yaml: |
     apiVersion: stateful-guardian.io/v1alpha1
     kind: GuardianPolicy
-    from: nats-basic@3
+    from: nats-basic
     selector:
       matchLabels:
         app: nats

@@ -10,7 +10,7 @@ data:
   policy.yaml: |
     apiVersion: stateful-guardian.io/v1alpha1
     kind: GuardianPolicy
-    from: openbao-basic@3
+    from: openbao-basic
     selector:
       matchLabels:
         app: vault

@@ -10,7 +10,7 @@ data:
   policy.yaml: |
     apiVersion: stateful-guardian.io/v1alpha1
     kind: GuardianPolicy
-    from: opensearch-basic@3
+    from: opensearch-basic
     selector:
       matchLabels:
         app: opensearch

@@ -10,7 +10,7 @@ data:
   policy.yaml: |
     apiVersion: stateful-guardian.io/v1alpha1
     kind: GuardianPolicy
-    from: postgres-basic@5
+    from: postgres-basic
     selector:
       matchLabels:
         app: postgres

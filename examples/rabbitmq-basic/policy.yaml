@@ -10,7 +10,7 @@ data:
   policy.yaml: |
     apiVersion: stateful-guardian.io/v1alpha1
     kind: GuardianPolicy
-    from: rabbitmq-basic@4
+    from: rabbitmq-basic
     selector:
       matchLabels:
         app: rabbitmq

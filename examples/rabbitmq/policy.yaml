@@ -10,7 +10,7 @@ data:
   policy.yaml: |
     apiVersion: stateful-guardian.io/v1alpha1
     kind: GuardianPolicy
-    from: rabbitmq@3
+    from: rabbitmq
     selector:
       matchLabels:
         app: rabbitmq

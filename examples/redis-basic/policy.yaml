@@ -10,7 +10,7 @@ data:
   policy.yaml: |
     apiVersion: stateful-guardian.io/v1alpha1
     kind: GuardianPolicy
-    from: redis-basic@5
+    from: redis-basic
     selector:
       matchLabels:
         app: redis

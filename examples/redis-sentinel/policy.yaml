@@ -10,7 +10,7 @@ data:
   policy.yaml: |
     apiVersion: stateful-guardian.io/v1alpha1
     kind: GuardianPolicy
-    from: redis-sentinel@5
+    from: redis-sentinel
     selector:
       matchLabels:
         app: redis

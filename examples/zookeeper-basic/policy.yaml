@@ -10,7 +10,7 @@ data:
   policy.yaml: |
     apiVersion: stateful-guardian.io/v1alpha1
     kind: GuardianPolicy
-    from: zookeeper-basic@3
+    from: zookeeper-basic
     selector:
       matchLabels:
         app: zookeeper

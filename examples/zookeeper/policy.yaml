@@ -10,7 +10,7 @@ data:
   policy.yaml: |
     apiVersion: stateful-guardian.io/v1alpha1
     kind: GuardianPolicy
-    from: zookeeper@2
+    from: zookeeper
     selector:
       matchLabels:
         app: zookeeper

@@ -56,7 +56,7 @@ spec:
             app.kubernetes.io/name: guardian-controller
       containers:
       - name: controller
-        image: stateful-guardian:0.4.0
+        image: stateful-guardian:0.5.0-dev
         args: [controller]
         env:
         - name: GUARDIAN_INSTALLATION
@@ -96,3 +96,13 @@ spec:
           readOnlyRootFilesystem: true
           capabilities:
             drop: [ALL]
+        volumeMounts:
+        - name: notifications
+          mountPath: /notifications
+          readOnly: true
+      volumes:
+      # Notifications are on as soon as this Secret exists.
+      - name: notifications
+        secret:
+          secretName: notify
+          optional: true

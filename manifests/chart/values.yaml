@@ -44,7 +44,7 @@ monitoring:
 
 # Posts problems to a chat, and calls a heartbeat address. docs/notifications.md has the keys of the Secret.
 notifications:
-  secret: ""                    # the name of a Secret in the guardian's namespace
+  secret: notify                # the name of a Secret in the guardian's namespace; nothing is posted while it does not exist
 
 # For a cluster that denies traffic by default. The guardian's pods may then reach DNS, HTTPS, the API server and the agents of guarded pods.
 networkPolicies:

@@ -1,6 +1,6 @@
 //! `guardian policy approve`: approves policies that were stored before their namespace was enabled.
 
-use guardian_core::names;
+use guardian_objects::names;
 use serde_json::{Value, json};
 
 use super::output::{Output, approvals, stdout};

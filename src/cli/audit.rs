@@ -63,7 +63,7 @@ pub(super) struct Args {
 /// The reasons of all decisions, which `docs/commands.md` explains.
 const REASONS: &str = "\
     Injected, AlreadyInjected, PinnedByRecord, Restored, Removed, TemplateUnchanged, NoPolicy, NotApplicable, NotOurs, \
-    Terminating, Unreadable, ValidPolicy, InvalidPolicy, NotApproved, NotAnswered, NotRecorded, AwaitsApproval, \
+    Terminating, Unreadable, ValidPolicy, InvalidPolicy, NotApproved, NotAnswered, NotRecorded, BackupsCannotRead, AwaitsApproval, \
     PolicyUnreadable, PolicyDeleted, NotAPolicy, NothingToGuard, BelowMinReplicas, FirstOrdinalChanged, ScaleInByMany, MembersLeave, ShutsDown, DeletionDenied, \
     DataCannotFollow, EmptySuccessor, StopsAllPods, InitCannotRun, \
     Held, Exempt, UnknownSet, SwitchChanged, NotGuarded, NotReady, WithoutRole, OnlyReplica, UnknownPod, MembersRejoin, HandingOver, \
@@ -184,7 +184,7 @@ fn row(entry: &Entry) -> String {
     let namespace = if f.namespace.is_empty() || kind == "Namespace" { String::new() } else { format!("{}/", f.namespace) };
     let object = format!("{kind}{subresource} {namespace}{}", f.name);
     let mut said: Vec<String> = f.message.iter().chain(&f.warnings).cloned().collect();
-    if f.dry_run && f.name.starts_with(guardian_core::names::PROBE_PREFIX) {
+    if f.dry_run && f.name.starts_with(guardian_objects::names::PROBE_PREFIX) {
         said = vec!["a command of the guardian has tested whether the webhook is called".to_owned()];
     }
     if f.late {

@@ -98,9 +98,6 @@ pub(super) enum Command {
     },
     List(list::Args),
     Transactions(transactions::Args),
-    /// The earlier spelling of `guardian data accept`
-    #[command(hide = true)]
-    Accept(Target),
     /// Stop expecting backups and proofs, after you have deleted their CronJobs, and reset `wal_keep_size`. No backup is deleted
     Unschedule(Target),
     /// Copy this program to a file, from which the container with restic runs it
@@ -170,7 +167,6 @@ pub(super) fn run(command: &Command, connection: &Connection) -> Result<(), Fail
         }
         Command::List(args) => list::run(args, connection),
         Command::Transactions(args) => transactions::run(args, connection),
-        Command::Accept(target) => data::accept(target, connection),
         Command::Unschedule(target) => target.open(connection, async |set| {
             backup::unschedule(&set).await?;
             print(&format!("Backups of {} are no longer expected, until one of their CronJobs runs again.", set.full_name()));

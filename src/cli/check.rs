@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use guardian_core::quantity::counted;
+use guardian_objects::quantity::counted;
 use serde_json::json;
 
 use super::flags::set_name;

@@ -18,11 +18,11 @@ pub(super) struct Args {
     /// Name of this process in the Lease and in Events
     #[arg(long, env = "GUARDIAN_IDENTITY", value_name = "NAME")]
     identity: String,
-    /// Folder with the files `url`, `heartbeat-url`, `ca.crt` and `proxy`, for notifications about problems
-    #[arg(long, value_name = "PATH")]
-    notifications: Option<PathBuf>,
+    /// Folder with the files `url`, `heartbeat-url`, `ca.crt` and `proxy`, for notifications. They begin when it has a file
+    #[arg(long, value_name = "PATH", default_value = "/notifications")]
+    notifications: PathBuf,
 }
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
-    controller::run(&args.flags.process(connection), &args.identity, args.notifications.as_deref())
+    controller::run(&args.flags.process(connection), &args.identity, &args.notifications)
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use guardian_core::drill::incident::Incident;
 use guardian_core::policy::Resource;
-use guardian_core::quantity;
+use guardian_objects::quantity;
 
 use super::flags::files::Files;
 use super::flags::target::WithoutVolumes;

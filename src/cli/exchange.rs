@@ -1,5 +1,4 @@
-//! The actions `continue`, `undo` and `discard` of `guardian migrate` and `guardian restore`. The hidden command `guardian exchange` has
-//! them for both.
+//! The actions `continue`, `undo` and `discard` of `guardian migrate` and `guardian restore`.
 
 use std::time::Duration;
 
@@ -20,23 +19,11 @@ use crate::plumbing::set::Set;
 
 const KINDS: [Kind; 2] = [Kind::Migration, Kind::Restore];
 
-/// Continue or undo a migration or a restore that sets files aside, or delete the old files
-///
-/// `guardian migrate` and `guardian restore` have the same actions.
-#[derive(Debug, clap::Args)]
-#[command(
-    hide = true,
-    after_help = "Examples:
-  guardian exchange undo -n shop postgres"
-)]
+#[derive(Debug)]
 pub(super) struct Args {
-    /// What to do
-    #[arg(value_enum)]
+    kind: Kind,
     action: Action,
-    #[command(flatten)]
     flags: Flags,
-    #[arg(skip)]
-    kind: Option<Kind>,
 }
 
 #[derive(Debug, clap::Args)]
@@ -80,11 +67,7 @@ impl Args {
         let (command, matches) = guardian.subcommand()?;
         let kind = KINDS.into_iter().find(|kind| kind.command() == command)?;
         let (action, flags) = matches.subcommand()?;
-        Some(Self {
-            action: Action::from_str(action, false).ok()?,
-            flags: Flags::from_arg_matches(flags).ok()?,
-            kind: Some(kind),
-        })
+        Some(Self { kind, action: Action::from_str(action, false).ok()?, flags: Flags::from_arg_matches(flags).ok()? })
     }
 }
 
@@ -101,7 +84,7 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
             Action::Discard => {
                 return Box::pin(flags.discard(&cluster, namespace, exchange::to_discard(&all, *kind, namespace)?)).await;
             }
-            _ if kind.is_some_and(|kind| kind != last.kind()) => {
+            _ if *kind != last.kind() => {
                 return Err(format!("nothing was changed, because {}: {}", last.progress(), last.advice(namespace)).into());
             }
             Action::Continue => Box::pin(flags.take_over(&cluster, namespace, last)).await?,

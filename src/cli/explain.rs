@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 use anstyle::Style;
 use guardian_core::guard_status::State;
-use guardian_core::quantity::counted;
+use guardian_objects::quantity::counted;
 use serde_json::{Value, json};
 
 use super::flags::set_name;

@@ -5,8 +5,7 @@ mod protection;
 
 use std::io::{self, Write as _};
 
-use guardian_core::names;
-use guardian_core::quantity;
+use guardian_objects::{names, quantity};
 
 use super::flags::image;
 use super::flags::job::{self, Pod, Secret};

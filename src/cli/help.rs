@@ -7,7 +7,7 @@ use super::output::paragraph::wrapped;
 
 const GROUPS: [(&str, &[&str]); 6] = [
     ("Begin", &["scan", "install", "guard"]),
-    ("Write and test a policy", &["new", "lint", "check", "explain", "inject", "drill"]),
+    ("Write and test a policy", &["new", "lint", "check", "explain", "inject", "simulate", "drill"]),
     ("See what happens", &["status", "history", "dashboard", "audit"]),
     ("Operate a database", &["update", "run", "shed", "shutdown", "start", "volume", "adopt", "migrate"]),
     ("Back up and restore", &["backup", "restore", "snapshot", "data"]),

@@ -18,7 +18,7 @@ use crate::plumbing::failure::Failure;
 #[command(after_help = "Examples:
   guardian install | kubectl apply -f -
   guardian install --network-policies | kubectl apply -f -
-  guardian install --image registry.example.com/stateful-guardian:0.4.0 -n guardian > guardian.yaml")]
+  guardian install --image registry.example.com/stateful-guardian:0.5.0-dev -n guardian > guardian.yaml")]
 pub(super) struct Args {
     /// The guardian's image, as the nodes can pull it (default: the one that was published with this command)
     #[arg(long, value_parser = image)]
@@ -26,7 +26,7 @@ pub(super) struct Args {
     /// The guardian's own namespace (default: that of --installation)
     #[arg(short, long, value_parser = new_name)]
     namespace: Option<String>,
-    /// Post problems to the `url` in this Secret of the guardian's namespace, and call its `heartbeat-url`
+    /// The Secret in the guardian's namespace that has the `url` for notifications (default: notify)
     #[arg(long, value_name = "NAME", value_parser = new_name)]
     notify_secret: Option<String>,
     #[command(flatten)]
@@ -58,7 +58,7 @@ pub(super) fn run(args: &Args, published: Option<&str>, connection: &Connection)
     }
     let mut manifests = install::manifests(image, namespace)?;
     if let Some(secret) = &args.notify_secret {
-        install::add_notifications(&mut manifests, secret)?;
+        install::use_notify_secret(&mut manifests, secret)?;
     }
     if let Some(ports) = args.network.egress_ports() {
         let mut ranges = args.api_servers.clone();

@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use anstyle::{AnsiColor, Style};
 use guardian_core::finding::Severity;
 use guardian_core::lint::Rule;
-use guardian_core::quantity::counted;
+use guardian_objects::quantity::counted;
 use serde_json::{Value, json};
 
 use super::flags::files::Files;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use guardian_core::backup::inventory::in_units;
 use guardian_core::exchange::VolumeChoices;
 use guardian_core::exchange::migration::{Report, Room, Times};
-use guardian_core::quantity::counted;
+use guardian_objects::quantity::counted;
 use serde_json::{Value, json};
 
 use super::flags::schedule::moved;

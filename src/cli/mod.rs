@@ -76,7 +76,6 @@ enum Command {
     New(new::Args),
     Inject(inject::Args),
     Lint(lint::Args),
-    #[command(hide = true, alias = "rehearse")]
     Simulate(rehearse::Args),
     Drill(drill::Args),
     Explain(explain::Args),
@@ -89,8 +88,6 @@ enum Command {
     Disable(disable::Args),
     #[command(subcommand)]
     Policy(approve::Command),
-    #[command(hide = true)]
-    Approve(approve::Args),
     Adopt(adopt::Args),
     Shutdown(shutdown::Args),
     Start(start::Args),
@@ -98,17 +95,15 @@ enum Command {
     Snapshot(snapshot::Args),
     #[command(subcommand)]
     Backup(backup::Command),
-    Restore(Box<restore::Args>),
-    #[command(skip)]
-    RestoreFrom(Box<restore::Source>),
+    #[command(subcommand)]
+    Restore(Box<restore::Source>),
     Migrate(migrate::Args),
+    #[command(skip)]
     Exchange(exchange::Args),
     #[command(subcommand)]
     Data(backup::data::Command),
     #[command(subcommand)]
     Volume(replace::Command),
-    #[command(hide = true)]
-    Replace(replace::Args),
     Shed(shed::Args),
     Run(run::Args),
     #[command(hide = true)]
@@ -154,9 +149,9 @@ fn called() -> String {
     path.as_deref().and_then(Path::file_stem).and_then(OsStr::to_str).unwrap_or("guardian").to_owned()
 }
 
-/// The command line with the subcommands that stand in the place of a StatefulSet's name.
+/// The command line with the actions of `migrate` and `restore`.
 fn whole_command() -> clap::Command {
-    exchange::with_actions(restore::with_sources(Cli::command()))
+    exchange::with_actions(Cli::command())
 }
 
 /// The command line with the name that the user typed, for help and errors.
@@ -192,15 +187,9 @@ impl Cli {
         let matches = match command(called).try_get_matches_from(words) {
             // A StatefulSet may have the name of an action, as in `guardian migrate undo --image IMAGE`.
             Err(error) if error.kind() == ErrorKind::UnknownArgument => return Self::try_parse_from(words).map_err(|_| error),
-            // In `guardian restore time --to-time latest`, that name is `time`.
-            Err(error) if error.kind() == ErrorKind::MissingRequiredArgument => {
-                let is_restore = |cli: &Self| matches!(&cli.command, Command::Restore(args) if args.names_source());
-                return Self::try_parse_from(words).ok().filter(is_restore).ok_or(error);
-            }
             matches => matches?,
         };
-        let source = || restore::Source::of(&matches).map(|source| Command::RestoreFrom(Box::new(source)));
-        match exchange::Args::of_action(&matches).map(Command::Exchange).or_else(source) {
+        match exchange::Args::of_action(&matches).map(Command::Exchange) {
             Some(command) => Ok(Self { command, cluster: ClusterFlags::from_arg_matches(&matches)? }),
             None => Self::from_arg_matches(&matches),
         }
@@ -229,19 +218,18 @@ impl Cli {
             Command::Audit(args) => finish_printing(audit::run(&args, connection)),
             Command::Enable(args) => finish(enable::run(&args, connection)),
             Command::Disable(args) => finish(disable::run(&args, connection)),
-            Command::Policy(approve::Command::Approve(args)) | Command::Approve(args) => finish(approve::run(&args, connection)),
+            Command::Policy(approve::Command::Approve(args)) => finish(approve::run(&args, connection)),
             Command::Adopt(args) => finish(adopt::run(&args, connection)),
             Command::Shutdown(args) => finish(shutdown::run(&args, connection)),
             Command::Start(args) => finish(start::run(&args, connection)),
             Command::Update(args) => finish(update::run(&args, connection)),
             Command::Snapshot(args) => finish(snapshot::run(&args, connection)),
             Command::Backup(command) => finish(backup::run(&command, connection)),
-            Command::Restore(args) => finish(args.source().and_then(|source| source.run(connection))),
-            Command::RestoreFrom(source) => finish(source.run(connection)),
+            Command::Restore(source) => finish(source.run(connection)),
             Command::Exchange(args) => finish(exchange::run(&args, connection).map(|()| ExitCode::SUCCESS)),
             Command::Migrate(args) => finish(migrate::run(&args, connection).map(ExitCode::from)),
             Command::Data(backup::data::Command::Accept(target)) => finish(backup::data::accept(&target, connection)),
-            Command::Volume(replace::Command::Replace(args)) | Command::Replace(args) => finish(replace::run(&args, connection)),
+            Command::Volume(replace::Command::Replace(args)) => finish(replace::run(&args, connection)),
             Command::Shed(args) => finish(shed::run(&args, connection)),
             Command::Run(args) => finish(run::run(&args, connection).map(ExitCode::from)),
             Command::Webhook(args) => finish(webhook::run(&args, connection)),
@@ -295,66 +283,15 @@ mod tests {
             ("migrate undo --image postgres:17", "Migrate"),
             ("migrate undo -n shop --wait 5m --execute -f -", "Migrate"),
             ("migrate -n shop undo --image postgres:17", "Migrate"),
-            ("restore undo --yes --replace --backup latest", "Restore"),
+            ("restore dump undo --yes --replace --backup latest", "Restore"),
             ("migrate undo -n shop undo --context other", "Exchange"),
             ("restore discard undo --yes", "Exchange"),
-            ("exchange -n shop continue undo", "Exchange"),
         ] {
             let words: Vec<OsString> = ["guardian"].into_iter().chain(line.split(' ')).map(OsString::from).collect();
             let parsed = Cli::from_words("guardian", &words).unwrap();
             let shown = format!("{:?}", parsed.command);
             assert!(shown.starts_with(command) && shown.contains(r#"set: "undo""#), "{line}: {shown}");
             assert_eq!(format!("{:?}", parsed.cluster).contains("other"), line.contains("other"));
-        }
-    }
-
-    #[test]
-    fn each_released_spelling_has_the_arguments_of_its_new_one() {
-        let arguments = |command: &str, flags: &str| {
-            let words: Vec<OsString> = format!("guardian {command} {flags}").split(' ').map(OsString::from).collect();
-            let shown = format!("{:?}", Cli::from_words("guardian", &words).unwrap().command);
-            shown.split_once('{').unwrap().1.trim_end_matches(')').to_owned()
-        };
-        for (released, new, flags) in [
-            ("rehearse", "simulate", "-f db.yaml --scenario crash -o json"),
-            ("approve", "policy approve", "-n shop db --dry-run -o json"),
-            ("replace", "volume replace", "-n shop db --pod db-1 --yes --no-wait"),
-            ("backup accept", "data accept", "-n shop db"),
-        ] {
-            assert_eq!(arguments(released, flags), arguments(new, flags));
-        }
-    }
-
-    fn restore(line: &str) -> Option<String> {
-        let words: Vec<OsString> = ["guardian", "restore"].into_iter().chain(line.split(' ')).map(OsString::from).collect();
-        match Cli::from_words("guardian", &words).ok()?.command {
-            Command::Restore(args) => Some(format!("{:?}", args.source().ok()?)),
-            Command::RestoreFrom(source) => Some(format!("{source:?}")),
-            _ => None,
-        }
-    }
-
-    #[test]
-    fn each_released_restore_means_one_subcommand_whatever_the_stateful_set_is_called() {
-        let sources = ["dump", "time", "snapshot"];
-        for (source, flags) in [
-            ("dump", "--backup latest --database shop --of a/b --replace --yes --secret a/b --print-job"),
-            ("dump", "--backup 4f --to earlier"),
-            ("time", "--to-time 2026-11-21T16:59:59Z --replace --yes --keep-subscriptions --ignore-failed-proofs"),
-            ("time", "--before-transaction 7 --to earlier --of a/b --of-installation 12"),
-            ("snapshot", "--from 1 --to copy --without-volume files"),
-        ] {
-            for set in sources.into_iter().chain(["db"]) {
-                let meant = restore(&format!("{source} -n shop {set} {flags}"));
-                for released in
-                    [format!("{set} -n shop {flags}"), format!("-n shop {set} {flags}"), format!("{flags} -n shop {set}")]
-                {
-                    assert!(meant.is_some() && restore(&released) == meant, "{released}");
-                }
-            }
-            for other in sources.into_iter().filter(|other| *other != source) {
-                assert_eq!(restore(&format!("{other} db {flags}")), None);
-            }
         }
     }
 

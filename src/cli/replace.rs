@@ -1,7 +1,7 @@
 //! `guardian volume replace`: gives one member of a StatefulSet new volumes.
 
 use guardian_core::lifecycle::Pod;
-use guardian_core::quantity::size;
+use guardian_objects::quantity::size;
 
 use super::flags::target::Target;
 use super::output::confirm::confirm;

@@ -1,36 +1,27 @@
-//! `guardian restore`, with a subcommand for each kind of source. `released` has the spellings without one.
+//! `guardian restore`, with a subcommand for each kind of source.
 
 mod dump;
-mod released;
 mod snapshot;
 mod time;
-
-use clap::{ArgMatches, FromArgMatches as _, Subcommand};
-pub(super) use released::Args;
 
 use crate::plumbing::connection::Connection;
 use crate::plumbing::failure::Failure;
 
-const NAME: &str = "restore";
-
-#[derive(Debug, Subcommand)]
+/// Restore a dump, a moment of PostgreSQL, or a volume snapshot
+///
+/// `continue`, `undo` and `discard` follow a `restore dump --set-aside` or a `restore time --replace`.
+#[derive(Debug, clap::Subcommand)]
+#[command(after_help = "Examples:
+  guardian restore dump -n shop postgres --backup latest
+  guardian restore time -n shop postgres --to-time latest --replace
+  guardian restore snapshot -n shop redis --from 20261121-120000 --to redis-copy")]
 pub(super) enum Source {
     Dump(dump::Args),
     Time(time::Args),
     Snapshot(snapshot::Args),
 }
 
-/// Gives `restore` its subcommands, and hides the flags that it has without one.
-pub(super) fn with_sources(guardian: clap::Command) -> clap::Command {
-    guardian.mut_subcommand(NAME, |restore| Source::augment_subcommands(restore.mut_args(|flag| flag.hide(true))))
-}
-
 impl Source {
-    /// Reads a command line that has one of those subcommands.
-    pub(super) fn of(guardian: &ArgMatches) -> Option<Self> {
-        Self::from_arg_matches(guardian.subcommand_matches(NAME)?).ok()
-    }
-
     pub(super) fn run(&self, connection: &Connection) -> Result<(), Failure> {
         match self {
             Self::Dump(args) => args.run(connection),

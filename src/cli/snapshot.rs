@@ -2,8 +2,9 @@
 
 use std::io;
 
+use guardian_core::known::{of_snapshot, time};
 use guardian_core::ledger::{Snapshot, VolumeSnapshot};
-use guardian_core::names;
+use guardian_objects::names;
 use serde_json::json;
 
 use super::flags::target::Target;
@@ -12,7 +13,6 @@ use super::output::{Output, stdout};
 use crate::ops::snapshot;
 use crate::plumbing::connection::Connection;
 use crate::plumbing::failure::Failure;
-use guardian_core::known::{of_snapshot, time};
 
 /// Take snapshots of a StatefulSet's volumes
 ///

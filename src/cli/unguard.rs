@@ -1,7 +1,7 @@
 //! `guardian unguard`: from a guarded database to one that serves without the guardian.
 
-use guardian_core::names;
 use guardian_core::policy::Policy;
+use guardian_objects::names;
 
 use super::flags::target::Target;
 use super::output::confirm::confirm;

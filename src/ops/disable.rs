@@ -7,13 +7,12 @@ pub(crate) mod unpin;
 use std::time::Duration;
 
 use guardian_cluster::managers;
-use guardian_core::names;
 use guardian_core::policy::Policy;
 use guardian_core::request::first_restart;
 use guardian_core::request::leaving::{self, Dependence};
 use guardian_core::role::USUAL_PRIMARY;
 use guardian_hook::protocol::FOREVER;
-use guardian_objects::{Pod, Service, StatefulSet, ordinal};
+use guardian_objects::{Pod, Service, StatefulSet, names, ordinal};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use k8s_openapi::api::rbac::v1::RoleBinding;
 use kube::api::{DeleteParams, ListParams, Patch, PatchParams};

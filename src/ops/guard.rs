@@ -11,7 +11,7 @@ mod trial;
 use std::io;
 
 pub(crate) use backups::Backups;
-use guardian_core::quantity::counted;
+use guardian_objects::quantity::counted;
 pub(crate) use manifests::{binding_manifest, namespace_manifest};
 pub(crate) use member::Member;
 pub(crate) use policies::largest_volume;

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use guardian_core::admission::{ClusterFacts, Decision, Limits, Settings, Verdict};
+use guardian_core::guard_status;
 use guardian_core::policy::Policy;
-use guardian_core::{guard_status, names};
-use guardian_objects::StatefulSet;
+use guardian_objects::{StatefulSet, names};
 use serde_json::{Map, Value, json};
 
 use crate::plumbing::failure::Failure;

@@ -76,15 +76,12 @@ pub(crate) fn network_policies(
     Ok(policies)
 }
 
-/// Mounts the Secret with the addresses for notifications. The controller also starts without it.
-pub(crate) fn add_notifications(objects: &mut [Object], secret: &str) -> Result<(), Failure> {
+/// Gives the controller another Secret with the addresses for notifications.
+pub(crate) fn use_notify_secret(objects: &mut [Object], secret: &str) -> Result<(), Failure> {
     let mut deployments = objects.iter_mut().filter_map(Object::as_kind_mut::<Deployment>);
     let controller = deployments.find(|found| found.name() == "guardian-controller").ok_or("the manifests have no controller")?;
     let pod = controller.template_mut().or_create().spec_mut().or_create();
     pod.volumes_mut().set(json!([{"name": "notifications", "secret": {"secretName": secret, "optional": true}}]));
-    let container = pod.containers_mut().items().next().ok_or("the controller has no container")?;
-    container.args_mut().set(["controller", "--notifications=/notifications"]);
-    container.mounts_mut().set(json!([{"name": "notifications", "mountPath": "/notifications", "readOnly": true}]));
     Ok(())
 }
 

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use guardian_core::lint::{self, Objects, Subject};
-use guardian_core::quantity::counted;
+use guardian_objects::quantity::counted;
 pub(crate) use read::Located;
 use read::{Item, Manifests};
 

@@ -12,6 +12,7 @@ use guardian_objects::{Object, StatefulSet};
 use crate::plumbing::cluster::Cluster;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::manifests::{self, Document, is_set, the_set};
+use crate::plumbing::outage;
 
 /// The policy for the StatefulSet with this name, or one for each StatefulSet in the files.
 pub(crate) fn of_files(files: &[PathBuf], name: Option<&str>, wishes: Wishes<'_>) -> Result<Vec<Draft>, Failure> {
@@ -53,11 +54,8 @@ pub(crate) async fn of_cluster(
     let around = |set: &StatefulSet| if name.is_some() { others.iter().collect() } else { neighbours.around(set) };
     let all: Vec<Objects<'_>> = sets.iter().map(|set| Objects::new(set, around(set))).collect();
     let drafts = write_each(&all, wishes)?;
-    for text in drafts.iter().filter_map(|draft| draft.text.as_deref()) {
-        if stored::is_too_old(cluster, namespace, text).await {
-            say!("Warning: the guardian in this cluster is too old for this policy: upgrade it first");
-            break;
-        }
+    if outage::has_older_controller(cluster).await {
+        say!("Warning: the guardian in this cluster is older than this command, and may refuse this policy: upgrade it first");
     }
     Ok(drafts)
 }

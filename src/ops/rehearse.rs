@@ -3,16 +3,16 @@
 use std::path::Path;
 
 use guardian_core::guard_status::{self, GuardStatus, State};
+use guardian_core::known;
 use guardian_core::ledger::{self, Ledger};
 use guardian_core::policy::Policy;
-use guardian_core::quantity::counted;
 use guardian_core::rehearse::{self, Options, Rehearsal, Replayed, Report};
+use guardian_objects::quantity::counted;
 use guardian_objects::{ConfigMap, Object, StatefulSet, of_kind};
 
 use super::inject::{Manifests, applied};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::manifests::{self, stored, the_set};
-use guardian_core::known;
 
 /// Simulates one scenario. `set` names the StatefulSet, if there are several.
 pub(crate) fn scenario(manifests: &Manifests, set: Option<&str>, options: &Options) -> Result<Report, Failure> {

@@ -9,9 +9,9 @@ use guardian_core::ledger::{Exchange, Hold, Ledger, Record, Replacement, State, 
 use guardian_core::lifecycle::replace::OtherMember;
 use guardian_core::lifecycle::{Observed, Pod, replace};
 use guardian_core::policy::Policy;
+use guardian_core::reason;
 use guardian_core::request::replace as request;
-use guardian_core::{names, reason};
-use guardian_objects::{self as objects, Claim, PersistentVolume};
+use guardian_objects::{self as objects, Claim, PersistentVolume, names};
 use k8s_openapi::api::core::v1 as core;
 use kube::Api;
 use kube::api::DeleteParams;

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use guardian_core::names;
-use guardian_objects::Pod;
+use guardian_objects::{Pod, names};
 use jiff::Timestamp;
 use kube::api::{Patch, PatchParams};
 use serde_json::json;

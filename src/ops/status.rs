@@ -147,7 +147,6 @@ pub(crate) async fn of_namespace(
         let mut refusals = cluster.refusals(&namespace.name).await;
         here.iter_mut().for_each(|set| set.refused = refusals.remove(set.name()));
     }
-    problems.extend(policies.corrections(&namespace.name));
     problems.extend(policies.problems);
     Ok(Status { sets: here, problems })
 }

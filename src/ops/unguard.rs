@@ -6,9 +6,8 @@ mod member;
 mod remains;
 mod restart;
 
-use guardian_core::names;
 use guardian_core::request::leaving;
-use guardian_objects::{Object, Service};
+use guardian_objects::{Object, Service, names};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::ResourceExt as _;
 use kube::api::{DeleteParams, ListParams};

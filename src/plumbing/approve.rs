@@ -6,10 +6,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use guardian_core::names;
-use guardian_core::names::POLICY_WEBHOOK;
 use guardian_core::policy::{self, Approvals, Policy};
-use guardian_objects::entries;
+use guardian_objects::names::POLICY_WEBHOOK;
+use guardian_objects::{entries, names};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 use kube::api::{ObjectMeta, Patch, PatchParams, PostParams};

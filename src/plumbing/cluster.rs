@@ -7,10 +7,10 @@ use std::fmt::Debug;
 use guardian_cluster::DEADLINE;
 use guardian_cluster::event;
 use guardian_cluster::ledger::LEDGER;
-use guardian_core::names;
+use guardian_core::known::{self, Namespace, Policies};
 use guardian_core::policy::{self, Approvals};
 use guardian_core::scan::Kind;
-use guardian_objects::{Claim, Object, Pod, Service, StatefulSet, Typed};
+use guardian_objects::{Claim, Object, Pod, Service, StatefulSet, Typed, names};
 use jiff::SignedDuration;
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::authentication::v1::SelfSubjectReview;
@@ -27,7 +27,6 @@ use serde_json::Value;
 
 use super::failure::Failure;
 use super::now;
-use guardian_core::known::{self, Namespace, Policies};
 
 /// Objects per page of a list. With 20 kB per StatefulSet, a response has 10 MB.
 const PAGE: u32 = 500;

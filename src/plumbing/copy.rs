@@ -5,10 +5,9 @@ use std::net::SocketAddr;
 
 use guardian_cluster::snapshot::{SnapshotFields, volume_snapshots};
 use guardian_core::copy::{self, ClusterInfo, Destination, Plan, Purpose, Request, Running, Snapshot, Source, Volume};
-use guardian_core::{gitops, names};
 use guardian_objects::{
-    Claim, ConfigMap, Deployment, NetworkPolicy, Object, Pod, Secret, Service, StatefulSet, StorageClass, Typed, named, of_kind,
-    sends_to,
+    Claim, ConfigMap, Deployment, NetworkPolicy, Object, Pod, Secret, Service, StatefulSet, StorageClass, Typed, gitops, named,
+    names, of_kind, sends_to,
 };
 use k8s_openapi::api::core::v1::Namespace;
 use k8s_openapi::api::discovery::v1::EndpointSlice;

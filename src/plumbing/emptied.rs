@@ -5,10 +5,9 @@ use std::time::Duration;
 use futures::future::{join_all, try_join_all};
 use guardian_core::ledger::Server;
 use guardian_core::lifecycle::Inspected;
-use guardian_core::names;
 use guardian_core::policy::Policy;
 use guardian_core::request::emptied::{self, Question, Subject};
-use guardian_objects::{Container, Object, Pod};
+use guardian_objects::{Container, Object, Pod, names};
 
 use super::exec::{self, Direct};
 use super::failure::Failure;

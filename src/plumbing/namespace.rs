@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use guardian_core::{names, priority};
+use guardian_core::priority;
+use guardian_objects::names;
 use k8s_openapi::api::core::v1::Namespace;
 use k8s_openapi::api::rbac::v1::{RoleBinding, RoleRef, Subject};
 use k8s_openapi::api::scheduling::v1::PriorityClass;

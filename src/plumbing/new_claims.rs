@@ -10,8 +10,7 @@ use std::time::Duration;
 
 use guardian_cluster::if_unchanged;
 use guardian_core::copy::first_look::{Content, FirstLook, LookingPod, is_sample};
-use guardian_core::names;
-use guardian_objects::{Claim, Object, Refusal, Typed as _, named};
+use guardian_objects::{Claim, Object, Refusal, Typed as _, named, names};
 use kube::api::{Patch, PatchParams};
 pub(crate) use pods::answer_for;
 use pods::{Pods, admitted};

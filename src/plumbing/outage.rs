@@ -1,11 +1,14 @@
-//! Tells the user when the guardian's controller is down. Whoever may not read its Lease is told nothing.
+//! Tells the user when the guardian's controller is down, or older than the command. Whoever may not read its Lease is told nothing.
 
 use std::time::Duration;
 
-use guardian_core::names::LEASE;
+use guardian_cluster::lease::holder;
 use guardian_core::request::outage::Leadership;
+use guardian_core::version;
+use guardian_objects::names::LEASE;
 use jiff::Timestamp;
 use k8s_openapi::api::coordination::v1::Lease;
+use kube::ResourceExt as _;
 use tokio::time::sleep;
 
 use crate::plumbing::cluster::Cluster;
@@ -33,6 +36,13 @@ pub(crate) async fn present(cluster: &Cluster) -> Option<String> {
 pub(crate) async fn within(cluster: &Cluster, time: Duration) -> Option<String> {
     let (leadership, now) = read(cluster).await?;
     leadership.outage(&cluster.installation, now).or_else(|| leadership.interruption(now.checked_sub(time).ok()?))
+}
+
+/// Whether the leading controller is older than this command.
+pub(crate) async fn has_older_controller(cluster: &Cluster) -> bool {
+    let Ok(Some(lease)) = cluster.find::<Lease>(&cluster.installation, LEASE).await else { return false };
+    let Some(holder) = holder(&lease).filter(|holder| !holder.is_empty()) else { return false };
+    version::is_older_controller(holder, lease.annotations().get(version::ANNOTATION).map_or("", String::as_str))
 }
 
 /// Runs a command that depends on the controller. It warns when an outage begins, and again if the command fails during one.

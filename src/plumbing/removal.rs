@@ -3,11 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use guardian_core::names;
 use guardian_core::policy::{Policy, Program};
 use guardian_core::request::{first_restart, leaving};
 use guardian_hook::protocol::{Facts, PROTOCOL};
-use guardian_objects::{Pod, Service};
+use guardian_objects::{Pod, Service, names};
 use serde_json::json;
 use tokio::time::Instant;
 

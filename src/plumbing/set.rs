@@ -5,12 +5,11 @@ use std::time::Duration;
 
 use guardian_cluster::guard::Guard;
 use guardian_cluster::set_view::SetView;
-use guardian_core::gitops::Advice;
 use guardian_core::ledger::{Ledger, State};
-use guardian_core::names;
 use guardian_core::policy::Policy;
 use guardian_core::request::{Progress, Requester};
-use guardian_objects::{Pod, StatefulSet};
+use guardian_objects::gitops::Advice;
+use guardian_objects::{Pod, StatefulSet, names};
 use kube::api::{DeleteParams, Preconditions};
 use serde_json::Value;
 

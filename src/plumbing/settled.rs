@@ -4,10 +4,9 @@ use std::collections::BTreeMap;
 
 use guardian_cluster::revision::REVISION;
 use guardian_core::ledger::{self, Ledger};
-use guardian_core::names;
 use guardian_core::policy::Policy;
 use guardian_core::request::outage::present_bypass;
-use guardian_objects::{Pod, StatefulSet, ordinal};
+use guardian_objects::{Pod, StatefulSet, names, ordinal};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::ListParams;
 

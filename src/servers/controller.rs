@@ -18,25 +18,23 @@ use crate::servers::notify;
 
 /// Runs the controller until it is stopped. `identity` is its name in the Lease and in Events.
 /// `notifications` is the folder of the Secret with the addresses that are told of problems.
-pub(crate) fn run(process: &Process<'_>, identity: &str, notifications: Option<&Path>) -> Result<(), Failure> {
+pub(crate) fn run(process: &Process<'_>, identity: &str, notifications: &Path) -> Result<(), Failure> {
     let registry = Registry::new();
-    let failing = notifications.map(|_| notify::failing_metric(&registry)).transpose().map_err(|error| error.to_string())?;
+    let failing = notify::failing_metric(&registry).map_err(|error| error.to_string())?;
     super::run(process, Retries::Caller, |client, shutdown| {
-        if let Some((secret, failing)) = notifications.zip(failing) {
-            let cluster = Cluster {
-                client: client.clone(),
-                name: ClusterTitle::Address(String::new()),
-                installation: process.connection.installation.clone(),
-            };
-            let identity = identity.to_owned();
-            let secret = secret.to_owned();
-            let runtime = Handle::current();
-            let stop = shutdown.clone();
-            // Parsing all policies takes a while, and the runtime may have only one thread.
-            std::thread::spawn(move || {
-                runtime.block_on(stop.run_until_cancelled(Box::pin(notify::run(cluster, identity, secret, failing))))
-            });
-        }
+        let cluster = Cluster {
+            client: client.clone(),
+            name: ClusterTitle::Address(String::new()),
+            installation: process.connection.installation.clone(),
+        };
+        let own_name = identity.to_owned();
+        let secret = notifications.to_owned();
+        let runtime = Handle::current();
+        let stop = shutdown.clone();
+        // Parsing all policies takes a while, and the runtime may have only one thread.
+        std::thread::spawn(move || {
+            runtime.block_on(stop.run_until_cancelled(Box::pin(notify::run(cluster, own_name, secret, failing))))
+        });
         control(client, process, identity, registry, shutdown)
     })
 }

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use guardian_core::known::{self, Namespace, Policies, SetSummary};
+use guardian_core::ledger;
 use guardian_core::policy::Approvals;
-use guardian_core::{ledger, names};
-use guardian_objects::StatefulSet;
+use guardian_objects::{StatefulSet, names};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;

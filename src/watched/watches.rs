@@ -11,7 +11,7 @@ use guardian_cluster::errors;
 use guardian_cluster::ledger::LEDGER;
 use guardian_cluster::mutex::Mutex;
 use guardian_core::known::{PodSummary, StoredLedger};
-use guardian_core::names::{self, REPORTER};
+use guardian_objects::names::{self, REPORTER};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::apps::v1::{Deployment, StatefulSet};
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace, Pod};

@@ -38,7 +38,7 @@ fn each_fixture_gets_the_policy_of_its_folder_and_lint_is_quiet() {
             let arguments: Vec<&str> = ["new", "-f", "-"].into_iter().chain(own.split_whitespace()).collect();
             let written = guardian(&arguments, &manifests);
             let chosen: Vec<&str> = written.stdout.lines().filter_map(|line| line.strip_prefix("    from: ")).collect();
-            if chosen.is_empty() || chosen.iter().any(|from| *from != engine.newest()) {
+            if chosen.is_empty() || chosen.iter().any(|from| *from != engine.name) {
                 wrong.push(format!("{}: {chosen:?} {}", file.display(), written.stderr));
             }
             wrong.extend(findings(&written.stdout, &manifests).iter().map(|line| format!("{}: {line}", file.display())));
@@ -109,9 +109,9 @@ fn in_doubt_the_policy_is_the_one_that_changes_no_data() {
     let plain = chart("db", "image: redis", "");
     let without_its_files = plain.split_once("---\n").expect("two documents").1.to_owned();
     for (manifests, from, why) in [
-        (plain.clone(), "from: redis@", "If the pods are meant to be independent"),
-        (without_its_files, "from: redis-basic@", "The ConfigMap db-files was not found"),
-        (format!("{plain}status: {{replicas: 3}}\n"), "from: redis-basic@", "The pods are running"),
+        (plain.clone(), "from: redis\n", "If the pods are meant to be independent"),
+        (without_its_files, "from: redis-basic\n", "The ConfigMap db-files was not found"),
+        (format!("{plain}status: {{replicas: 3}}\n"), "from: redis-basic\n", "The pods are running"),
     ] {
         let policy = guardian(&["new", "-f", "-"], &manifests).stdout;
         assert!(policy.contains(from) && policy.contains(why), "{why}\n{policy}");

@@ -55,7 +55,7 @@ fn a_reader_that_goes_away_and_a_full_standard_error_are_no_failures_of_the_comm
 #[test]
 fn a_set_can_be_named_as_for_kubectl() {
     for (set, code) in [("sts/redis-sts", 0), ("statefulset/redis-sts", 0), ("redis-sts", 0), ("pod/redis-sts", 2), ("sts/", 2)] {
-        let done = guardian(&["rehearse", set, "-f", "examples/redis", "--scenario", "crash"], "");
+        let done = guardian(&["simulate", set, "-f", "examples/redis", "--scenario", "crash"], "");
         assert_eq!(done.code, Some(code), "{set}: {}", done.stderr);
     }
 }

@@ -62,9 +62,9 @@ fn a_policy_that_cannot_be_applied_is_told_and_so_are_files_without_a_set() {
 #[test]
 fn a_condensed_policy_has_each_shared_function_once() {
     let policy = "{apiVersion: v1, kind: ConfigMap, metadata: {name: db, labels: {stateful-guardian.io/policy: 'true'}},
-        data: {policy.yaml: '{apiVersion: stateful-guardian.io/v1alpha1, kind: GuardianPolicy, from: redis-failover@4}'}}";
+        data: {policy.yaml: '{apiVersion: stateful-guardian.io/v1alpha1, kind: GuardianPolicy, from: redis-failover}'}}";
     let explain = |more: &[&str]| guardian(&[&["explain", "--full", "-f", "-"], more].concat(), policy).stdout;
     let (full, condensed) = (explain(&[]), explain(&["--condensed"]));
-    assert!(full.matches("use_connection() {").count() > 10);
+    assert!(full.matches("#guardian:include use_connection\n").count() > 10);
     assert_eq!(condensed.matches("\nuse_connection() {").count(), 1, "{condensed}");
 }

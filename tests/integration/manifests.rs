@@ -93,7 +93,7 @@ fn who_changes_a_ledger_needs_the_right_that_the_controller_has_and_who_deletes_
     let text = |value: &Value| value.as_str().expect("a text").to_owned();
     let ours = text(&policy["spec"]["matchConditions"][0]["expression"]);
     assert!(ours.contains(&format!("startsWith('{}')", guardian_core::ledger::NAME_PREFIX)), "{ours}");
-    assert!(ours.contains(&format!("== '{}'", guardian_core::names::APPROVALS)), "{ours}");
+    assert!(ours.contains(&format!("== '{}'", guardian_objects::names::APPROVALS)), "{ours}");
 
     let (asked, rest) =
         (text(&policy["spec"]["validations"][0]["expression"]), "authorizer.group('').resource('pods').subresource('exec')");
@@ -239,9 +239,9 @@ fn the_agents_of_pods_are_found_by_their_label_and_their_port() {
     let own = read("components/agent-monitor/agent-monitor.yaml");
     let monitor = named(&own, "PodMonitor", &json!("guardian-agent"));
     assert_eq!(monitor["metadata"]["namespace"], NAMESPACE);
-    assert_eq!(monitor["spec"]["selector"]["matchLabels"], json!({(guardian_core::names::GUARDED): "true"}));
+    assert_eq!(monitor["spec"]["selector"]["matchLabels"], json!({(guardian_objects::names::GUARDED): "true"}));
     let endpoint = &list(&monitor["spec"]["podMetricsEndpoints"])[0];
-    assert_eq!((&endpoint["port"], &endpoint["path"]), (&json!(guardian_core::names::AGENT), &json!("/metrics")));
+    assert_eq!((&endpoint["port"], &endpoint["path"]), (&json!(guardian_objects::names::AGENT), &json!("/metrics")));
     assert_eq!((&endpoint["honorLabels"], &monitor["spec"]["namespaceSelector"]), (&json!(true), &json!({"any": true})));
 }
 

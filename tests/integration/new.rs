@@ -75,8 +75,11 @@ fn a_policy_for_another_set_has_its_names_and_says_what_to_decide() {
         fs::write(file("set.yaml"), &set).expect("a file");
         fs::write(file("policy.yaml"), &written.stdout).expect("a file");
         let lint = guardian(&["lint", "-f", &file("")], "");
-        assert_eq!(lint.code, Some(0), "{example}: {}", lint.stdout);
-        let rehearsed = guardian(&["rehearse", "-f", &file(""), "--scenario", "crash"], "");
+        // The set lacks what most engines expect, and the copy has not been adapted to it yet.
+        let errors = lint.stdout.lines().filter(|line| line.contains(": error "));
+        assert!(errors.clone().all(|line| line.contains("engine-cannot-work")), "{example}: {}", lint.stdout);
+        assert_eq!(lint.code, Some(i32::from(errors.count() > 0)), "{example}: {}", lint.stdout);
+        let rehearsed = guardian(&["simulate", "-f", &file(""), "--scenario", "crash"], "");
         assert_eq!(rehearsed.code, Some(0), "{example}: {}{}", rehearsed.stdout, rehearsed.stderr);
         let head = "  name: cache-policy\n  namespace: shop\n";
         let selector = "    statefulSets: [cache]\n    container: server\n";
@@ -261,9 +264,13 @@ fn the_short_form_for_each_example_leaves_nothing_to_decide_and_is_what_explain_
             let manifests = format!("{policy}---\n{set}");
             let lint = guardian(&["lint", "-f", "-"], &manifests);
             assert!(lint.code == Some(0) && !lint.stdout.contains("engine-"), "{example}: {}", lint.stdout);
-            guardian(&["explain", "-f", "-"], &manifests).stdout
+            let explained = guardian(&["explain", "-f", "-"], &manifests).stdout;
+            let (_, rest) = explained.split_once("-policy, revision ").expect("the revision");
+            // The annotation in the template has the revision too.
+            let lines = explained.lines().filter(|line| !line.contains("stateful-guardian.io/injected"));
+            Vec::from_iter(lines).join("\n").replace(&rest[..16], "REVISION")
         });
-        assert!(of_short == of_long && of_short.contains("-policy, revision "), "{example}: {of_short}\n{of_long}");
+        assert_eq!(of_short, of_long, "{example}");
     }
 }
 
@@ -281,7 +288,7 @@ fn each_policy_begins_with_the_versions_that_it_is_meant_for() {
 #[test]
 fn the_short_form_for_another_set_has_its_values_and_says_what_that_lacks() {
     let postgres = guardian(&["new", "--for", "postgres", "-f", "-"], OTHER).stdout;
-    let own = "from: postgres@6\nstatefulSets: [cache]\ncontainer: server\n\
+    let own = "from: postgres\nstatefulSets: [cache]\ncontainer: server\n\
                with: {primaryService: cache-primary}\nwithout: [fence, failover]\n";
     assert!(policy_of(&postgres).ends_with(own), "{postgres}");
     for words in ["the scripts use the Service cache-primary: create it", "lacks `Parallel`: set", "a dead primary stays dead"] {
@@ -318,7 +325,7 @@ fn for_a_set_that_others_have_written_the_short_form_has_its_values_and_lint_say
         let policy = written.stdout;
         assert!(said("# with: ").all(|values| policy.contains(values)), "{set}\n{policy}");
         let lint = guardian(&["lint", "-f", "-"], &format!("{policy}---\n{set}\n")).stdout;
-        let found: Vec<&str> = lint.lines().filter(|line| line.contains(&format!("for {engine}@"))).collect();
+        let found: Vec<&str> = lint.lines().filter(|line| line.contains(&format!("for {engine},"))).collect();
         let is_said = said("# lint: ").all(|words| found.iter().any(|line| line.contains(words)));
         assert!(is_said && found.len() == said("# lint: ").count(), "{set}\n{lint}");
     }

@@ -16,12 +16,12 @@ mod unpin;
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
 
-use guardian_core::names;
+use guardian_cluster::clock::Clock;
 use guardian_core::policy;
+use guardian_objects::names;
 use guardian_testing::sim::{Key, Resource};
 use guardian_testing::{Api, Fault, Served};
 use serde_json::{Value, json};
-use stateful_guardian::controller::Clock;
 use tempfile::TempDir;
 
 use super::command::{self, Done};

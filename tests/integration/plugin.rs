@@ -27,7 +27,7 @@ fn kubectl_is_told_subcommands_flags_and_values() {
     only(&["enable", "--appr"], &["--approve"]);
     only(&["lint", "-o", ""], &["table", "json", "yaml"]);
     only(&["audit", "--follow", "--output", "t"], &["table"]);
-    only(&["rehearse", "--scenario", "cr"], &["crash"]);
+    only(&["simulate", "--scenario", "cr"], &["crash"]);
     only(&["completion", "ba"], &["bash"]);
     only(&["enable", "sh"], &[]);
     only(&["status", "--cont"], &["--context"]);

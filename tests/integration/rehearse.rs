@@ -29,7 +29,7 @@ fn the_page_names_every_scenario() {
 
 #[test]
 fn json_and_yaml_are_one_document_whose_keys_are_documented() {
-    let arguments = ["rehearse", "-f", "examples/redis", "--scenario", "crash", "--fail", "rejoin"];
+    let arguments = ["simulate", "-f", "examples/redis", "--scenario", "crash", "--fail", "rejoin"];
     let json = guardian(&[&arguments[..], &["-o", "json"]].concat(), "");
     assert_eq!(json.code, Some(3), "{}", json.stderr);
     let json: Value = serde_json::from_str(&json.stdout).expect("JSON");
@@ -47,7 +47,7 @@ fn json_and_yaml_are_one_document_whose_keys_are_documented() {
     let rows: String = operations.lines().filter(|line| line.starts_with("| `simulate`")).collect();
     let documented: BTreeSet<&str> = rows.split('`').skip(1).step_by(2).map(|word| word.trim_end_matches("[]")).collect();
     let held = guardian(
-        &["rehearse", "-f", "examples/redis-failover", "--scenario", "drain", "--pod", "0", "--pod", "1", "-o", "json"],
+        &["simulate", "-f", "examples/redis-failover", "--scenario", "drain", "--pod", "0", "--pod", "1", "-o", "json"],
         "",
     );
     let held: Value = serde_json::from_str(&held.stdout).expect("JSON");
@@ -91,18 +91,18 @@ fn what_is_asked_for_wrongly_is_2_and_what_the_manifests_do_not_hold_is_1() {
         (&["-f", "no-such-file.yaml", "--scenario", "crash"], "", 1, "no-such-file.yaml: cannot be read"),
     ];
     for (arguments, input, code, words) in cases {
-        let done = guardian(&[&["rehearse"], *arguments, &policy].concat(), input);
+        let done = guardian(&[&["simulate"], *arguments, &policy].concat(), input);
         assert_eq!(done.code, Some(*code), "{arguments:?}: {}", done.stderr);
         assert!(done.stderr.contains(words) && done.stdout.is_empty(), "{arguments:?}: {}", done.stderr);
     }
-    let one = guardian(&[&["rehearse", "-f", "-", "--scenario", "crash", "redis-sts"], &policy[..]].concat(), &two);
+    let one = guardian(&[&["simulate", "-f", "-", "--scenario", "crash", "redis-sts"], &policy[..]].concat(), &two);
     assert_eq!(one.code, Some(0), "{}", one.stderr);
 }
 
 #[test]
 fn a_policy_that_cannot_be_applied_to_the_set_is_told_with_its_reason() {
     let set = "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: s, labels: {app: redis}}\nspec: {template: {spec: {containers: [{name: web}]}}}\n";
-    let done = guardian(&["rehearse", "-f", "-", "--policy", FAILOVER, "--scenario", "crash"], set);
+    let done = guardian(&["simulate", "-f", "-", "--policy", FAILOVER, "--scenario", "crash"], set);
     assert_eq!(done.code, Some(1), "{}", done.stdout);
     assert!(
         done.stderr.contains("no policy guards StatefulSet s: ") && done.stderr.contains("the container redis"),
@@ -113,13 +113,13 @@ fn a_policy_that_cannot_be_applied_to_the_set_is_told_with_its_reason() {
 
 #[test]
 fn there_are_no_colours_where_there_is_no_terminal() {
-    let done = guardian(&["rehearse", "-f", "examples/redis", "--scenario", "first-start"], "");
+    let done = guardian(&["simulate", "-f", "examples/redis", "--scenario", "first-start"], "");
     assert!(done.code == Some(0) && !done.stdout.contains('\u{1b}'), "{}", done.stdout);
 }
 
 #[test]
 fn one_replica_is_told_in_the_singular() {
-    let done = guardian(&["rehearse", "-f", "examples/redis", "--scenario", "scale-in", "--to", "1"], "");
+    let done = guardian(&["simulate", "-f", "examples/redis", "--scenario", "scale-in", "--to", "1"], "");
     for words in ["is scaled to 1 replica\n", "; the pod has been ready since "] {
         assert!(done.stdout.contains(words), "{}", done.stdout);
     }
@@ -135,7 +135,7 @@ fn empty_keys_count_as_not_written() {
         .replace(resources, "");
     let (without_claims, _) = set.split_once("  volumeClaimTemplates:\n").expect("claims");
     let empty = format!("{without_claims}  volumeClaimTemplates:\n");
-    let done = guardian(&["rehearse", "-f", "-", "--policy", FAILOVER, "--scenario", "crash"], &empty);
+    let done = guardian(&["simulate", "-f", "-", "--policy", FAILOVER, "--scenario", "crash"], &empty);
     assert_eq!((done.code, done.stderr.as_str()), (Some(0), ""), "{}", done.stdout);
 }
 
@@ -143,7 +143,7 @@ fn empty_keys_count_as_not_written() {
 fn a_pod_that_a_budget_keeps_from_being_evicted_is_left() {
     let budget = "---\nkind: PodDisruptionBudget\nmetadata: {name: all}\nspec: {minAvailable: 100%, selector: {}}\n";
     let set = format!("{}{budget}", page(SET));
-    let done = guardian(&["rehearse", "-f", "-", "--policy", "examples/redis/policy.yaml", "--scenario", "drain"], &set);
+    let done = guardian(&["simulate", "-f", "-", "--policy", "examples/redis/policy.yaml", "--scenario", "drain"], &set);
     assert_eq!(done.code, Some(3), "{}", done.stderr);
     let left = done.stdout.split("This is left:\n").nth(1).expect("something is left");
     assert!(left.starts_with("- held: DisruptionBudget: pod redis-sts-"), "{}", done.stdout);
@@ -175,7 +175,7 @@ fn a_ledger_shows_what_another_policy_would_have_done() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("ledger.yaml");
     fs::write(&file, ledger(&records)).expect("written");
-    let arguments = ["rehearse", "-f", "examples/redis", "--ledger", file.to_str().expect("a path")];
+    let arguments = ["simulate", "-f", "examples/redis", "--ledger", file.to_str().expect("a path")];
     let shown = guardian(&arguments, "");
     assert_eq!(shown.code, Some(0), "{}", shown.stderr);
     let expected = "\
@@ -208,6 +208,6 @@ fn an_update_by_the_same_policy_is_no_difference() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("ledger.yaml");
     fs::write(&file, ledger(&[("Updated", "rejoin", "Succeeded")])).expect("written");
-    let shown = guardian(&["rehearse", "-f", "examples/redis-failover", "--ledger", file.to_str().expect("a path")], "");
+    let shown = guardian(&["simulate", "-f", "examples/redis-failover", "--ledger", file.to_str().expect("a path")], "");
     assert!(shown.stdout.contains("0 of 1 event would have been different"), "{}", shown.stdout);
 }

@@ -1,5 +1,5 @@
-//! What released versions have stored, and what scripts rely on, stays. `tests/testdata/released/` was written by their own code, in a folder for each, and its
-//! lists may only grow.
+//! What released versions have stored, and what scripts rely on, stays. `tests/testdata/released/` was written by their own code, in a folder for each,
+//! which `e2e/released/record.sh` makes. Its lists may only grow.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -8,9 +8,13 @@ use std::sync::Arc;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use guardian_core::admission::{ClusterFacts, Review, Settings, judge};
+use guardian_core::backup::announcement::{self, Announcement};
+use guardian_core::backup::rescheduling;
 use guardian_core::ledger::{Ledger, Outage};
 use guardian_core::policy::{self, Approvals};
 use guardian_hook::protocol::Installed;
+use guardian_objects::{ConfigMap, CronJob, Object, of_kind};
+use guardian_policy_text::manifest;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use syn::buffer::{Cursor, TokenBuffer};
@@ -21,7 +25,7 @@ use super::command::guardian;
 use super::imports::is_test;
 
 /// The commits that were released.
-const RELEASED: [&str; 3] = ["3e0d602", "c257024", "aa0d1973"];
+const RELEASED: [&str; 8] = ["3e0d602", "c257024", "aa0d1973", "53dbf333", "5a9bc43a", "b30d0a09", "ed325d3e", "f954b2c8"];
 
 fn read(path: &str) -> String {
     std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).expect("a file of the project")
@@ -31,10 +35,13 @@ fn fixture(name: &str) -> String {
     read(&format!("tests/testdata/released/{name}"))
 }
 
-/// One JSON document per line, of every version.
+/// One JSON document per line, of every version. These files are packed, so that a search for a line of a script finds only its source.
 fn lines<T: DeserializeOwned>(name: &str) -> Vec<T> {
-    let all: String = RELEASED.map(|version| fixture(&format!("{version}/{name}"))).concat();
-    all.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect()
+    let unpacked = |version| {
+        let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/testdata/released/{version}/{name}.gz"));
+        manifest::unpack(&std::fs::read(file).expect("a fixture")).expect("gzip")
+    };
+    RELEASED.map(unpacked).concat().lines().map(|line| serde_json::from_str(line).expect("JSON")).collect()
 }
 
 /// What `after` does not have of `before`, by its path.
@@ -91,6 +98,22 @@ fn a_policy_that_was_accepted_stays_accepted_and_approved() {
             r#"{"policy":"redis","user":"ann","time":"2026-12-20T10:00:00Z"}"#.to_owned(),
         )]);
         assert!(Approvals::read(&approvals).contains("shop", &policy.digest), "it would have to be approved again:\n{text}");
+    }
+}
+
+#[test]
+fn the_schedule_of_each_release_is_recognised_as_old_and_can_be_repeated() {
+    for version in RELEASED.into_iter().skip_while(|version| *version != "53dbf333") {
+        let documents: Vec<Value> = serde_saphyr::from_multiple(&fixture(&format!("{version}/schedule.yaml"))).expect("YAML");
+        let objects: Vec<Object> = documents.into_iter().map(Object::from_json).collect();
+        let cron_jobs: Vec<CronJob> = of_kind(&objects).cloned().collect();
+        assert!(cron_jobs.iter().all(|job| rescheduling::is_for(job, "shop", "postgres")), "{version}");
+        let flags = rescheduling::flags(&cron_jobs);
+        assert!(flags.contains(&"--secret=unguarded/restic".to_owned()), "{version}: {flags:?}");
+        assert_eq!(flags.contains(&"--point-in-time".to_owned()), version != "53dbf333", "{version}: {flags:?}");
+        let announced = of_kind::<ConfigMap>(&objects).filter(|map| map.label(announcement::LABEL).is_some());
+        let announced = Announcement::read(&Vec::from_iter(announced.map(ConfigMap::data)));
+        assert_eq!(announced.map(|announced| announced.is_of_0_4()), (version != "53dbf333").then_some(true), "{version}");
     }
 }
 
@@ -184,7 +207,8 @@ fn the_certificate_in_a_secret_is_kept() {
 fn every_flag_is_still_there() {
     for line in fixture("flags.txt").lines() {
         let (command, flags) = line.split_once(' ').expect("a command and its flags");
-        let help = guardian(&[command, "--help"], "").stdout;
+        let words: Vec<&str> = command.split('/').chain(["--help"]).collect();
+        let help = guardian(&words, "").stdout;
         let now: BTreeSet<&str> = help.split(|c: char| c.is_whitespace() || ",=[]<>`".contains(c)).collect();
         let gone: Vec<&str> = flags.split(' ').filter(|flag| !now.contains(flag)).collect();
         assert!(gone.is_empty(), "guardian {command} no longer has {gone:?}");
@@ -197,15 +221,11 @@ fn every_documented_key_of_the_output_is_still_there() {
     let page = read("docs/commands.md");
     for line in fixture("output.txt").lines() {
         let mut words = line.split(' ');
-        let name = match words.next().expect("a name") {
-            "rehearse" => "simulate",
-            "approve" => "policy approve",
-            unchanged => unchanged,
-        };
+        let name = &words.next().expect("a name").replace('/', " ");
         let mut rows = page.lines().filter(|row| row.starts_with(&format!("| `{name}`")));
         let is_whole =
             |row: &str| words.clone().all(|word| row.contains(&format!("`{word}`")) || row.contains(&format!("`{word}[]`")));
-        let is_documented = match name {
+        let is_documented = match name.as_str() {
             "reason" => words.clone().all(|word| super::docs::audit_reasons().contains(word)),
             "simulate" => is_whole(&rows.collect::<String>()),
             _ => rows.any(is_whole),

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::io::{BufRead as _, BufReader};
 use std::process::{Child, Command, Stdio};
 
-use guardian_core::names;
+use guardian_cluster::clock::Clock;
 use guardian_core::policy;
+use guardian_objects::names;
 use guardian_testing::sim::Resource;
 use guardian_testing::{Api, Served};
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
-use stateful_guardian::controller::Clock;
 use tempfile::TempDir;
 
 use super::command;

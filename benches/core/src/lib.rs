@@ -8,13 +8,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use guardian_core::admission::{ClusterFacts, Review, Settings, judge};
-use guardian_core::names;
 use guardian_core::policy::{self, Approval};
+use guardian_objects::names;
 use jiff::Timestamp;
+pub use review::{Case, case, names};
 use serde::Deserialize;
 use serde_json::{Value, json};
-
-pub use review::{Case, case, names};
 
 /// The namespace in which the guardian is installed.
 pub const INSTALLATION: &str = "stateful-guardian";

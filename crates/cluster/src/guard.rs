@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use guardian_core::names;
 use guardian_core::policy::{Policies, Policy, Revisions, opt_out};
 use guardian_core::reason;
+use guardian_objects::names;
 use kube::ResourceExt as _;
 
 use super::observed::StatefulSet;
@@ -70,8 +70,8 @@ impl Guard {
 mod tests {
     use std::collections::BTreeMap;
 
-    use guardian_core::names::POLICY_KEY;
     use guardian_core::policy::{Approvals, digest};
+    use guardian_objects::names::POLICY_KEY;
     use serde_json::json;
 
     use super::*;

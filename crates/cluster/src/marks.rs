@@ -2,7 +2,7 @@
 //! their annotations, so a mark counts only on the PVC for which it was written.
 
 use guardian_core::lifecycle::Volume;
-use guardian_core::names;
+use guardian_objects::names;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde_json::{Value, json};
 

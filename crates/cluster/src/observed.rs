@@ -28,7 +28,7 @@ pub use claim::{Claim, StorageClass, claimants};
 use guardian_core::capacity::LastWords;
 use guardian_core::ledger::{Record, Rest, Verdict};
 use guardian_core::lifecycle::{self, ContainerSpec, Departed, Requirements};
-use guardian_core::names;
+use guardian_objects::names;
 use hook_report::HookReport;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Pod as CorePod;

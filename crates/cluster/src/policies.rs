@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::Stream;
-use guardian_core::names;
 use guardian_core::policy::{self, Approvals, Policies};
+use guardian_objects::names;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::ObjectMeta;
 use kube::runtime::watcher::Event;
@@ -257,8 +257,8 @@ fn identity(map: &ConfigMap) -> (String, String) {
 
 #[cfg(test)]
 mod tests {
-    use guardian_core::names::POLICY_KEY;
     use guardian_core::policy::digest;
+    use guardian_objects::names::POLICY_KEY;
 
     use super::*;
 

@@ -9,7 +9,7 @@ use guardian_cluster::call;
 use guardian_cluster::clock::Clock;
 use guardian_cluster::errors;
 use guardian_cluster::mutex::Mutex;
-use guardian_core::names::REPORTER;
+use guardian_objects::names::REPORTER;
 use k8s_openapi::api::core::v1::ObjectReference;
 use k8s_openapi::api::events::v1::Event;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{MicroTime, ObjectMeta};

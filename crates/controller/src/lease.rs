@@ -12,8 +12,8 @@ use std::time::Duration;
 use guardian_cluster::clock::Clock;
 use guardian_cluster::errors;
 use guardian_cluster::{ApiError, call};
-use guardian_core::names::LEASE;
-use guardian_core::request::controller_version;
+use guardian_core::version;
+use guardian_objects::names::LEASE;
 use k8s_openapi::api::coordination::v1::{Lease, LeaseSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{MicroTime, ObjectMeta};
 use kube::api::PostParams;
@@ -117,8 +117,8 @@ impl Candidate {
         }
         spec.lease_duration_seconds = i32::try_from(DURATION.as_secs()).ok();
         spec.renew_time = Some(now);
-        let announcement = controller_version::announcement(&self.identity);
-        lease.metadata.annotations.get_or_insert_default().insert(controller_version::ANNOTATION.to_owned(), announcement);
+        let announcement = version::announcement(&self.identity);
+        lease.metadata.annotations.get_or_insert_default().insert(version::ANNOTATION.to_owned(), announcement);
         lease
     }
 }

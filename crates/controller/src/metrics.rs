@@ -282,7 +282,7 @@ impl Metrics {
     fn capacity(&self, set: &SetKey, state: &State) {
         self.running_out.show(set, state.capacity.problems.iter().map(|problem| ([problem.rule.as_str()], 1)));
         let pods: Vec<_> =
-            state.capacity.pods.iter().map(|(ordinal, used)| (guardian_core::names::pod(&set.name, *ordinal), used)).collect();
+            state.capacity.pods.iter().map(|(ordinal, used)| (guardian_objects::names::pod(&set.name, *ordinal), used)).collect();
         let volumes = pods
             .iter()
             .flat_map(|(pod, used)| used.volumes.iter().map(move |(name, volume)| ([pod.as_str(), name.as_str()], volume)));

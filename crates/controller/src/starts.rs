@@ -22,8 +22,9 @@ use guardian_cluster::set_key::SetKey;
 use guardian_core::ledger::State;
 use guardian_core::lifecycle::{Held, MayStart, Observed, Pod, entry, facts, question, start_reason};
 use guardian_core::policy::{Policy, Program, START_WAIT};
-use guardian_core::{names, reason};
+use guardian_core::reason;
 use guardian_hook::protocol::{Collect, Facts, MAX_ANSWER, Probe};
+use guardian_objects::names;
 use tokio::time::{Instant, timeout};
 
 use super::action;

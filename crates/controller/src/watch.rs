@@ -24,7 +24,7 @@ use guardian_cluster::watch::{all, events, labelled, quiet, touched};
 use guardian_core::backup::announcement::{self, Announcement};
 use guardian_core::capacity::Storage;
 use guardian_core::lifecycle::{self, Departed, Observed};
-use guardian_core::names;
+use guardian_objects::names;
 use jiff::Timestamp;
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::ConfigMap;

@@ -5,7 +5,6 @@
 //! | `stored` | which of restic's snapshots are backups, and what is known about each |
 //! | `inventory` | what a backup contains, and what a restored copy lacks |
 //! | `contents` | which databases and tables a dump really has |
-//! | `built_in` | which tasks are built in, and how a released one notices a missing program |
 //! | `loss` | whether the backups show that the database has lost data |
 //! | `choice` | which backup a user means |
 //! | `retention` | which backups are deleted |
@@ -18,7 +17,6 @@
 //! | `rescheduling` | the flags with which the backups of a renamed StatefulSet go on |
 
 pub mod announcement;
-pub mod built_in;
 pub mod choice;
 pub mod contents;
 pub mod damage;

@@ -149,8 +149,9 @@ fn names(programs: &BTreeSet<ImageProgram>) -> String {
 
 #[cfg(test)]
 mod tests {
+    use guardian_objects::names::POLICY_KEY;
+
     use super::*;
-    use crate::names::POLICY_KEY;
     use crate::policy::parse;
 
     fn needs_of(body: &str) -> Option<Needs> {
@@ -169,7 +170,7 @@ mod tests {
 
     #[test]
     fn a_missing_utility_is_an_error_until_the_policy_brings_it_also_for_a_released_version() {
-        for from in ["postgres-basic@4", "postgres-basic@5", "mysql-basic@1", "redis-sentinel@4"] {
+        for from in ["postgres-basic", "mysql-basic", "redis-sentinel"] {
             let lack = finding(from, "missing sed", BusyBox::Absent);
             assert!(lack.severity == Severity::Error && lack.message.contains("lacks sed") && lack.remedy.contains("inject: {"));
             assert_eq!(finding(from, "missing sed", BusyBox::Pending).severity, Severity::Note);
@@ -179,11 +180,11 @@ mod tests {
     #[test]
     fn busybox_is_not_advised_where_it_cannot_help() {
         for (from, line, busybox, severity) in [
-            ("postgres-basic@5", "missing psql", BusyBox::Pending, Severity::Error),
-            ("postgres-basic@5", "missing pg_dump", BusyBox::Absent, Severity::Warning),
-            ("postgres-basic@5", "fails awk", BusyBox::Absent, Severity::Error),
-            ("postgres-basic@5", "missing awk", BusyBox::Present, Severity::Error),
-            ("mongodb-basic@5", "missing bash", BusyBox::Pending, Severity::Error),
+            ("postgres-basic", "missing psql", BusyBox::Pending, Severity::Error),
+            ("postgres-basic", "missing pg_dump", BusyBox::Absent, Severity::Warning),
+            ("postgres-basic", "fails awk", BusyBox::Absent, Severity::Error),
+            ("postgres-basic", "missing awk", BusyBox::Present, Severity::Error),
+            ("mongodb-basic", "missing bash", BusyBox::Pending, Severity::Error),
         ] {
             let found = finding(from, line, busybox);
             assert!(found.severity == severity && found.remedy.starts_with("use another image"), "{found:?}");
@@ -192,7 +193,7 @@ mod tests {
 
     #[test]
     fn an_incomplete_answer_proves_nothing() {
-        assert_eq!(needs_of("from: postgres-basic@5").unwrap().faults_in("works awk\n"), None);
+        assert_eq!(needs_of("from: postgres-basic").unwrap().faults_in("works awk\n"), None);
     }
 
     #[test]

@@ -28,11 +28,8 @@ mod task;
 
 use std::sync::Arc;
 
-use crate::admission::Settings;
-use crate::guard_status::{self, GuardStatus, State};
-use crate::names;
 pub use backup::age;
-use guardian_objects::{Container, StatefulSet};
+use guardian_objects::{Container, StatefulSet, names};
 use k8s_openapi::api::apps::v1::Deployment;
 pub use ledger::{StoredLedger, outcome};
 pub use namespace::{Namespace, time};
@@ -42,6 +39,9 @@ pub use pod::{Crash, PodSummary, by_set};
 pub use policies::{Policies, stored};
 pub use set::SetSummary;
 pub use task::{Run, Task, of_snapshot};
+
+use crate::admission::Settings;
+use crate::guard_status::{self, GuardStatus, State};
 
 /// What it means that an installation has no ConfigMap with approvals.
 pub fn without_approvals() -> String {

@@ -28,9 +28,8 @@
 //! | `succession` | whether a new StatefulSet takes the place of another one without its data |
 //! | `authoring` | what can be tried of a policy before it is live, and whether a command prints the right format |
 //! | `image_programs` | whether an image has the programs that a policy's scripts call |
-//! | `gitops` | whether Argo CD or Flux manages an object, and the advice that then holds |
 //! | `scan` | the risks of databases, whether they are guarded or not |
-//! | `kubernetes`, `pod_template`, `names`, `quantity`, `retention`, `sha256`, `yaml` | objects, pod templates, names and quantities of Kubernetes, data that it deletes, digests, and YAML for `kubectl` |
+//! | `version`, `yaml` | the guardian's version as a number, and YAML for `kubectl` |
 
 pub mod admission;
 pub mod authoring;
@@ -71,7 +70,5 @@ pub mod stop;
 pub mod stored_sentences;
 pub mod succession;
 pub mod switching;
+pub mod version;
 pub mod yaml;
-
-use guardian_objects::sha256;
-pub use guardian_objects::{self as kubernetes, gitops, names, pod_template, quantity, retention};

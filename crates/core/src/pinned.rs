@@ -5,9 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use guardian_objects::names;
 use serde_json::{Map, Value, json};
-
-use crate::names;
 
 /// The selector of a Service.
 pub type Selector = BTreeMap<String, String>;

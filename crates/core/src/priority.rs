@@ -4,11 +4,9 @@
 
 use std::collections::BTreeSet;
 
-use guardian_objects::Object;
+use guardian_objects::names::PRIORITY_CLASS;
+use guardian_objects::{Object, gitops};
 use serde_json::json;
-
-use crate::gitops;
-use crate::names::PRIORITY_CLASS;
 
 /// It is above ordinary pods, and below the values that clusters usually give their critical workloads.
 const VALUE: i32 = 10_000;

@@ -3,7 +3,6 @@
 //! The controller carries the request out, by a scenario in [`lifecycle`](crate::lifecycle).
 
 pub mod adopt;
-pub mod controller_version;
 pub mod emptied;
 pub mod first_restart;
 pub mod leaving;

@@ -1,4 +1,4 @@
-//! Reads the sentences that released versions have stored, or that their scripts and webhooks print.
+//! Reads the sentences that released versions have stored, or that their scripts print.
 //!
 //! A ledger has some facts only inside a message for people. No other module takes such a message apart. Whoever rewords one has to keep
 //! these functions working for the old and the new wording, because ledgers outlast an upgrade.
@@ -37,7 +37,7 @@ pub fn shortage_without_quotation<'t, 'r>(shortage: &'t str, mut printed: impl I
     printed.find_map(|text| shortage.strip_suffix(text)).unwrap_or(shortage).trim_end()
 }
 
-/// The folder that a line of `preflight` is about. Released scripts never change, and have no other place for it than their text.
+/// The folder that a line of `preflight` is about. The released scripts have no other place for it than their text.
 pub(crate) fn first_path(line: &str) -> Option<&str> {
     line.split(' ').find(|word| word.starts_with('/')).map(|word| word.trim_end_matches([',', '.']))
 }
@@ -62,12 +62,6 @@ pub(crate) fn says_connections_are_used_up(output: &str) -> bool {
 /// Whether the command `reserve` says that it has made the database read-only.
 pub(crate) fn says_read_only(printed: &str) -> bool {
     printed.contains("read-only")
-}
-
-/// The webhooks of released versions tell only in their message which key of a policy they reject.
-#[must_use]
-pub fn names_newer_key(rejection: &str) -> bool {
-    [" from: ", "statefulSets"].iter().any(|key| rejection.contains(key))
 }
 
 #[cfg(test)]

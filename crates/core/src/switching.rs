@@ -6,10 +6,10 @@
 
 use std::fmt::{self, Display, Formatter};
 
+use guardian_objects::names;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use crate::names;
 use crate::pinned::Selector;
 
 /// The value of the annotation, such as `primary db-1 2026-11-21T12:00:00Z`.

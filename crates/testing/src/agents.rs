@@ -5,9 +5,9 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use guardian_controller::{ExecError, OnAnswer};
-use guardian_core::names;
+use guardian_cluster::runner::{ExecError, OnAnswer};
 use guardian_hook::protocol::{Agenda, Collected, Working};
+use guardian_objects::names;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 

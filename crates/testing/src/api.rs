@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use futures::stream;
-use guardian_controller::Clock;
+use guardian_cluster::clock::Clock;
 use guardian_hook::protocol::Request as RunRequest;
 use http::{Method, Request, Response, StatusCode};
 use http_body_util::combinators::UnsyncBoxBody;

@@ -1,6 +1,6 @@
 //! Many StatefulSets in several namespaces, with one pod each.
 
-use guardian_core::names;
+use guardian_objects::names;
 use serde_json::{Value, json};
 
 use crate::sim::{Key, Resource};

@@ -1,7 +1,7 @@
 //! What a kubelet does to pods by itself, and the Events that it sends about that.
 
-use guardian_core::names;
 use guardian_hook::protocol::GATE;
+use guardian_objects::names;
 use serde_json::{Value, json};
 
 use crate::stage::Stage;

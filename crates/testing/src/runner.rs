@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
-use guardian_controller::{Exec, ExecError, OnAnswer, Order, Queries};
-use guardian_core::names;
+use guardian_cluster::runner::{Exec, ExecError, OnAnswer, Order, Queries};
 use guardian_hook::protocol::{
     self, AGENDA, ANSWER_AFTER_MS, Collected, EMPTY_COMMAND, Facts, Outcome, PROTOCOL, PUT_CONTENT, Program, Refusal, RunResult,
     Sample, Tail, Usage,
 };
+use guardian_objects::names;
 use kube::core::Status;
 use tokio::time::Instant;
 

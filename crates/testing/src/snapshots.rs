@@ -1,6 +1,6 @@
 //! The storage system: it takes the VolumeSnapshots that are requested.
 
-use guardian_core::names;
+use guardian_objects::names;
 use serde_json::{Value, json};
 
 use crate::sim::{Key, Resource};

@@ -5,7 +5,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use guardian_controller::{Bounds, Clock, Config, LEASE, Samples, run};
+use guardian_cluster::clock::Clock;
+use guardian_controller::{Bounds, Config, Samples, run};
+use guardian_objects::names::LEASE;
 use jiff::{SignedDuration, Timestamp};
 use prometheus::Registry;
 use serde_json::Value;

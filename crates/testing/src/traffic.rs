@@ -1,6 +1,6 @@
 //! Objects around the StatefulSet in the namespace `shop`: Services with their endpoints, and PodDisruptionBudgets.
 
-use guardian_core::names;
+use guardian_objects::names;
 use serde_json::{Value, json};
 
 use crate::sim::Resource;

@@ -9,7 +9,7 @@ use std::time::Duration;
 use guardian_cluster::bounded;
 use guardian_cluster::errors;
 use guardian_cluster::registered::registered;
-use guardian_core::names::POLICY_WEBHOOK;
+use guardian_objects::names::POLICY_WEBHOOK;
 use k8s_openapi::api::admissionregistration::v1::{MutatingWebhookConfiguration, ValidatingWebhookConfiguration};
 use kube::{Api, Client};
 use prometheus::{IntGaugeVec, Opts, Registry};

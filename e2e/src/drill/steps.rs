@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use guardian_core::names;
+use guardian_objects::names;
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::ListParams;
 

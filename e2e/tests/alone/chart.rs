@@ -19,10 +19,10 @@ async fn alone_a_chart_is_installed_upgraded_rolled_back_and_uninstalled_under_a
     from(&[Version::present()]).await
 }
 
-/// Its name makes it one of the tests of `make upgrade`, which build the released versions. Each of them leaves what the next one no longer has.
+/// Its name makes it one of the tests of `make upgrade`, which build the last release.
 #[tokio::test]
 async fn alone_an_upgrade_from_the_released_manifests_to_the_chart_restarts_no_pod() -> Outcome {
-    from(&Version::released()?).await
+    from(&[Version::released()?]).await
 }
 
 async fn from(installed: &[Version]) -> Outcome {

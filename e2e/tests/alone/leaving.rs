@@ -3,11 +3,11 @@
 use std::path::Path;
 use std::time::Duration;
 
-use guardian_core::names;
 use guardian_e2e::{
     Done, Kubectl, Namespace, Outcome, application, eventually, guardian_started, installation, is_guarded, namespace, node,
     page, policy, shell_within, uid,
 };
+use guardian_objects::names;
 use serde_json::json;
 
 use crate::pinning::another_version;

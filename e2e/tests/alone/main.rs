@@ -28,7 +28,8 @@ mod tight;
 mod upgrade;
 mod upgrade_of_archives;
 mod upgrade_of_backups;
-mod upgrade_with_from;
+mod upgrade_of_notifications;
+mod upgrade_of_policies;
 mod volumes;
 mod writes;
 

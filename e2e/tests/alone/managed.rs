@@ -19,7 +19,7 @@ use crate::notifications::receiver::Receiver;
 use crate::{ALONE, expect};
 
 const WITHIN: Duration = Duration::from_mins(15);
-const INSTALL: &str = "guardian install --image localhost/stateful-guardian:dev --notify-secret notify --network-policies";
+const INSTALL: &str = "guardian install --image localhost/stateful-guardian:dev --network-policies";
 /// Writes about 30 MB.
 const ORDERS: &str = "create table orders as select id, repeat(md5(id::text), 30) as note from generate_series(1, 30000) id";
 const DIGEST: &str = "select count(*), md5(string_agg(md5(id || note), '' order by id)) from orders";

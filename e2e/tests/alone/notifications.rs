@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::FutureExt as _;
 use guardian_e2e::page::{read, root, typed};
 use guardian_e2e::{
-    Failure, Kubectl, Namespace, Outcome, eventually, expandable, guardian, installation, namespace, policy, shell,
+    Failure, Kubectl, Namespace, Outcome, eventually, expandable, guardian, installation, namespace, policy, shell, shell_within,
 };
 use serde_json::json;
 
@@ -27,17 +27,6 @@ async fn until_rolled_out() -> Outcome {
     eventually("the controllers run", async || of_guardian().run(&["rollout", "status", DEPLOYMENT, "--timeout=20s"]).await?.ok())
         .await
         .map(drop)
-}
-
-/// Gives the installed controller what the flag of `install` adds.
-async fn turn_on(install: &str) -> Outcome {
-    let part = r#"select(.kind == "Deployment" and .metadata.name == "guardian-controller").spec.template.spec
-        | {spec: {template: {spec: {volumes, containers: [.containers[0] | {name, args, volumeMounts}]}}}}"#;
-    let line = install
-        .replace("| kubectl apply -f -", &format!("--image x | kubectl create --dry-run=client -o json -f - | jq -c '{part}'"));
-    let patch = shell(&root(), &line).await?.ok()?.stdout;
-    of_guardian().run(&["patch", DEPLOYMENT, "-p", &patch]).await?.ok()?;
-    until_rolled_out().await
 }
 
 async fn scale_webhook(replicas: &str) -> Outcome {
@@ -72,13 +61,11 @@ async fn expect_no_heartbeat(receiver: &Receiver) -> Outcome {
     Ok(())
 }
 
-async fn turn_off() -> Outcome {
+pub(crate) async fn turn_off() -> Outcome {
     scale_webhook("2").await?;
-    let container = json!({"name": "controller", "args": ["controller"], "volumeMounts": null});
-    let patch = json!({"spec": {"template": {"spec": {"volumes": null, "containers": [container]}}}});
-    of_guardian().run(&["patch", DEPLOYMENT, "-p", &patch.to_string()]).await?.ok()?;
-    until_rolled_out().await?;
-    of_guardian().run(&["delete", "--ignore-not-found", "secret/notify", "lease/guardian-notifications"]).await?.ok().map(drop)
+    of_guardian().run(&["delete", "--ignore-not-found", "secret/notify"]).await?.ok()?;
+    change_leader().await?;
+    of_guardian().run(&["delete", "--ignore-not-found", "lease/guardian-notifications"]).await?.ok().map(drop)
 }
 
 async fn change_leader() -> Outcome {
@@ -92,14 +79,16 @@ async fn story(ns: &Namespace) -> Outcome {
         patiently(async || eventually(words, async || expect(receiver.log().contains(words), &receiver.log())).await).await
     };
     ns.kubectl.apply_objects(&[policy("app", &policy_text(""), &[]), expandable("app", 1)]).await?;
-    let [create_secret, install, check] = typed(&read("docs/notifications.md")?)
+    let [create_secret, check] = typed(&read("docs/notifications.md")?)
         .try_into()
         .map_err(|all| Failure::Unexpected(format!("the page has other commands: {all:?}")))?;
-    turn_on(&install).await?;
     ns.settled("app").await?;
     ns.kubectl.exec("app-0", &["dd", "if=/dev/zero", "of=/data/filler", "bs=1024", "count=9300"]).await?;
-    let without_secret = shell(&root(), &check).await?;
-    assert!(without_secret.code == Some(1) && without_secret.stderr.contains("is missing"), "{without_secret:?}");
+    // The running controller notices a new Secret, and says what is wrong with it.
+    shell(&root(), &create_secret.replace("--from-file=url=webhook-url.txt", "--from-literal=URL=misspelt")).await?.ok()?;
+    let misspelt = shell_within(&root(), &check, Duration::from_mins(3)).await?;
+    assert!(misspelt.code == Some(1) && misspelt.stderr.contains("is missing"), "{misspelt:?}");
+    of_guardian().run(&["delete", "secret/notify"]).await?.ok()?;
 
     let url = format!("https://{}/token", receiver.address);
     shell(&root(), &create_secret.replace("webhook-url.txt", &format!("<(echo {url})"))).await?.ok()?;

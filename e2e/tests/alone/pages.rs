@@ -5,9 +5,9 @@ use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::time::Duration;
 
-use guardian_core::names;
 use guardian_e2e::page::{WITH_REDIS, read, root, typed};
 use guardian_e2e::{Failure, Namespace, Outcome, guardian_started, namespace, node, shell, whole_policy};
+use guardian_objects::names;
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::ListParams;
 use tokio::io::{AsyncBufReadExt as _, BufReader};

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use futures::future::try_join_all;
-use guardian_core::names;
 use guardian_e2e::drill::Drill;
 use guardian_e2e::{Failure, Kubectl, Namespace, Outcome, Signal, eventually, installation, until, until_gone};
+use guardian_objects::names;
 use k8s_openapi::api::core::v1::{Pod, Service};
 use kube::api::DeleteParams;
 use kube::{Api, ResourceExt as _};

@@ -128,7 +128,7 @@ async fn alone_a_database_is_guarded_backed_up_and_restored() -> Outcome {
         tight.has_no_problem().await?;
 
         sql(ns, "shop", "delete from orders where id % 10 = 0").await?;
-        tight.guardian("restore", "--backup latest --replace --yes").await?.ok()?;
+        tight.guardian("restore dump", "--backup latest --replace --yes").await?.ok()?;
         assert_eq!(sql(ns, "shop", DIGEST).await?, before);
         tight.has_no_problem().await
     })

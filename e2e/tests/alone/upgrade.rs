@@ -1,5 +1,5 @@
-//! Each released version is replaced by the next one under running pods, the last one by this one, and all come back. Nothing restarts, nothing that one of them
-//! has stored is lost on the others, and all hooks run with this runner under each controller, and with each runner under this controller.
+//! The last release is replaced by this version under running pods, and comes back. Nothing restarts, nothing that one of them has stored
+//! is lost on the other, and all hooks run with each runner under each controller.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::env;
@@ -9,12 +9,12 @@ use std::time::Duration;
 use futures::future::try_join;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use guardian_core::ledger::{self, HISTORY_KEY, Ledger, Verdict};
-use guardian_core::names;
 use guardian_e2e::ledger::attempts;
 use guardian_e2e::{
     Failure, Kubectl, Namespace, Outcome, application, container_id, eventually, guardian, guardian_at, installation, namespace,
     policy, restarts, uid, until,
 };
+use guardian_objects::names;
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Pod};
 use kube::api::ListParams;
@@ -31,8 +31,8 @@ const MOST_CRASHES: i32 = 3;
 /// With incidents in more sets at a time, the API server can become so slow that a webhook lets an eviction pass without a switchover.
 const AT_ONCE: usize = 2;
 const PARTS: [&str; 3] = ["guardian-certs", "guardian-webhook", "guardian-controller"];
-/// Sixteen installations, with all hooks in some sets after most of them. A busy machine takes several times as long as an idle one.
-const ALL: Duration = Duration::from_mins(30);
+/// The test installs the guardian five times, and runs all hooks after most of them. A busy machine takes several times as long as an idle one.
+const ALL: Duration = Duration::from_mins(15);
 
 /// Each hook tells its name and reason, except `init`, which has none. The role is a file, so that the test decides when it moves.
 const POLICY: &str = r#"members: true
@@ -55,36 +55,20 @@ pub(crate) struct Version {
 }
 
 impl Version {
-    /// Those whose directories `e2e/released.sh` prints, the oldest one first.
-    pub(crate) fn released() -> Outcome<Vec<Self>> {
-        let missing = |_| Failure::Unexpected("GUARDIAN_RELEASED is not set: it is what e2e/released.sh prints".to_owned());
-        let all = env::var("GUARDIAN_RELEASED").map_err(missing)?;
-        let version = |made: &Path| Self {
+    /// The last release, whose directory `e2e/released/build.sh` prints.
+    pub(crate) fn released() -> Outcome<Self> {
+        let missing = |_| Failure::Unexpected("GUARDIAN_RELEASED is not set: it is what e2e/released/build.sh prints".to_owned());
+        let made = PathBuf::from(env::var("GUARDIAN_RELEASED").map_err(missing)?);
+        Ok(Self {
             overlay: made.join("manifests/overlays/dev"),
             program: Some(made.join("guardian")),
             image: format!("localhost/stateful-guardian:{}", made.file_name().unwrap_or_default().display()),
-        };
-        Ok(all.lines().map(|made| version(Path::new(made))).collect())
-    }
-
-    pub(crate) fn last_released() -> Outcome<Self> {
-        Self::released()?.pop().ok_or_else(|| Failure::Unexpected("no version is released".to_owned()))
-    }
-
-    /// The release whose commit begins with these seven characters.
-    pub(crate) fn of_commit(commit: &str) -> Outcome<Self> {
-        let found = Self::released()?.into_iter().find(|version| version.image.ends_with(commit));
-        found.ok_or_else(|| Failure::Unexpected(format!("GUARDIAN_RELEASED lacks the commit {commit}")))
+        })
     }
 
     pub(crate) fn present() -> Self {
         let overlay = Path::new(env!("CARGO_MANIFEST_DIR")).join("../manifests/overlays/dev");
         Self { overlay, program: None, image: "localhost/stateful-guardian:dev".to_owned() }
-    }
-
-    /// `c257024` has no built-in policies, but knows the keys of their first versions. The release before it lacks some of those too.
-    fn lacks_only_from(&self) -> bool {
-        self.image.ends_with("released-c257024")
     }
 
     pub(crate) async fn run(&self, arguments: &[&str]) -> Outcome<String> {
@@ -99,6 +83,11 @@ impl Version {
     pub(crate) async fn install(&self) -> Outcome {
         let kubectl = Kubectl { namespace: installation() };
         kubectl.run(&["apply", "-k", &self.overlay.display().to_string()]).await?.ok()?;
+        self.until_it_leads().await
+    }
+
+    pub(crate) async fn until_it_leads(&self) -> Outcome {
+        let kubectl = Kubectl { namespace: installation() };
         for part in PARTS {
             kubectl.run(&["rollout", "status", "deployment", part, "--timeout=55s"]).await?.ok()?;
         }
@@ -138,57 +127,26 @@ async fn alone_an_upgrade_and_its_rollback_restart_no_pod_and_lose_nothing() -> 
 /// A set, and the version of its latest primary.
 type Made = (String, u32);
 
-async fn upgraded_and_rolled_back(ns: &Namespace, released: &[Version], present: &Version) -> Outcome {
+async fn upgraded_and_rolled_back(ns: &Namespace, released: &Version, present: &Version) -> Outcome {
     let mut sets: Vec<Made> = Vec::new();
-    for (at, version) in released.iter().chain([present]).enumerate() {
-        if sets.is_empty() {
-            version.install().await?;
-            version.run(&["enable", &ns.name, "--installation", &installation()]).await?;
-        } else {
+    released.install().await?;
+    released.run(&["enable", &ns.name, "--installation", &installation()]).await?;
+    for (at, version) in [released, present].into_iter().enumerate() {
+        if at > 0 {
             replaced(ns, version, &sets).await?;
         }
-        // What a version approves has to count for the others too.
+        // What one version approves has to count for the other too.
         ns.kubectl.apply_objects(&[policy("app", &policy_text(&format!("{POLICY}# edit {at}\n")), &[])]).await?;
         every_webhook_writes(ns, &version.image).await?;
         let set = format!("made-{at}");
         created(ns, &set).await?;
         sets.push((set, 1));
-        // An earlier release has been tested with the runners before it, so it only has to leave its records.
-        let untested = if at < released.len() { at } else { 0 };
-        every_hook_runs_in(ns, &mut sets[untested..]).await?;
+        every_hook_runs_in(ns, &mut sets).await?;
     }
-    for version in released {
-        says_at_least_as_much(ns, present, version).await?;
-    }
-    for (at, version) in released.iter().enumerate().rev() {
-        replaced(ns, version, &sets).await?;
-        if version.lacks_only_from() {
-            reads_from_only_if_it_is_written_out(ns).await?;
-        }
-        // This version has written to the ledger of the release's own set, and has created the last set.
-        let (earlier, last) = sets.split_at_mut(released.len());
-        try_join(every_hook_runs_in(ns, &mut earlier[at..=at]), every_hook_runs_in(ns, last)).await?;
-    }
+    says_at_least_as_much(ns, present, released).await?;
+    replaced(ns, released, &sets).await?;
+    every_hook_runs_in(ns, &mut sets).await?;
     replaced(ns, present, &sets).await
-}
-
-/// A webhook without built-in policies refuses `from`. `guardian new` says so, and `guardian explain --full` writes what it accepts.
-async fn reads_from_only_if_it_is_written_out(ns: &Namespace) -> Outcome {
-    let short = guardian(&["new", "--for", "redis", "-n", &ns.name, "made-0"]).await?.ok()?;
-    if !short.stderr.contains("too old for this policy") {
-        return Err(Failure::Unexpected(format!("guardian new says: {}", short.stderr)));
-    }
-    let refused = ns.kubectl.with_input(&["apply", "--dry-run=server", "-f", "-"], &short.stdout).await?;
-    if !refused.stderr.contains("unknown key `from`") {
-        return Err(Failure::Unexpected(format!("the released webhook says: {}", refused.stderr)));
-    }
-    let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{}.yaml", ns.name));
-    // Such a webhook knows neither `statefulSets` nor the keys of later versions.
-    let first = short.stdout.replace("from: redis@5", "from: redis@1");
-    std::fs::write(&file, first.replace("statefulSets: [made-0]", "selector: {matchLabels: {app: made-0}}"))
-        .map_err(|error| Failure::Unexpected(error.to_string()))?;
-    let long = guardian(&["explain", "--full", "-f", &file.display().to_string()]).await?.ok()?.stdout;
-    ns.kubectl.with_input(&["apply", "--dry-run=server", "-f", "-"], &long).await?.ok().map(drop)
 }
 
 async fn every_hook_runs_in(ns: &Namespace, sets: &mut [Made]) -> Outcome {
@@ -223,6 +181,8 @@ async fn replaced(ns: &Namespace, by: &Version, sets: &[Made]) -> Outcome {
 pub(crate) struct State {
     /// The UID and the container of each pod.
     pods: BTreeMap<String, [String; 2]>,
+    /// The pod that the test itself has caused to be replaced.
+    replaced_pod: Option<String>,
     templates: BTreeMap<String, Value>,
     /// The marks of the PVCs.
     members: BTreeMap<String, Option<String>>,
@@ -230,8 +190,15 @@ pub(crate) struct State {
 }
 
 impl State {
+    pub(crate) fn forget_pod(&mut self, name: &str) {
+        self.pods.remove(name);
+        self.replaced_pod = Some(name.to_owned());
+    }
+
     pub(crate) fn assert_is_kept_in(&self, after: &Self) {
-        assert_eq!((&after.pods, &after.templates, &after.members), (&self.pods, &self.templates, &self.members));
+        let mut pods = after.pods.clone();
+        pods.retain(|name, _| self.replaced_pod.as_ref() != Some(name));
+        assert_eq!((&pods, &after.templates, &after.members), (&self.pods, &self.templates, &self.members));
         for (set, lines) in &self.histories {
             assert!(after.histories[set].is_superset(lines), "{set} has lost a part of its history");
         }
@@ -252,6 +219,7 @@ impl State {
         let mark = |volume: &PersistentVolumeClaim| volume.annotations().get(names::MEMBER).cloned();
         Ok(Self {
             pods: pods.iter().map(|pod| (pod.name_any(), [uid(pod), container_id(pod)])).collect(),
+            replaced_pod: None,
             templates,
             members: volumes.iter().map(|volume| (volume.name_any(), mark(volume))).collect(),
             histories,

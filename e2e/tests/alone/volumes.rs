@@ -28,7 +28,8 @@ async fn alone_an_expansion_and_a_replacement_survive_the_death_of_the_controlle
         ns.kubectl.apply_objects(&[with(""), expandable("app", 2)]).await?;
         ns.until_members("app", 2).await?;
         ns.expect_deletion("data-app-1").await;
-        let replace = async || guardian(&["replace", "-n", &ns.name, "app", "--pod", "app-1", "--yes", "--no-wait"]).await?.ok();
+        let replace =
+            async || guardian(&["volume", "replace", "-n", &ns.name, "app", "--pod", "app-1", "--yes", "--no-wait"]).await?.ok();
         replace().await?;
         eventually("join has started", async || ns.kubectl.exec("app-1", &["ls", "/data/joins"]).await).await?;
         assert!(replace().await?.stdout.contains("have already been deleted"));

@@ -1,7 +1,7 @@
 //! What `kubectl apply` does with StatefulSets in an enabled namespace.
 
-use guardian_core::names;
 use guardian_e2e::{Outcome, application, example, is_guarded, namespace, policy, record};
+use guardian_objects::names;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::scheduling::v1::PriorityClass;
 use kube::Api;

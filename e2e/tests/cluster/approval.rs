@@ -1,9 +1,9 @@
 //! Who may write policies, and what happens to a policy that nobody has approved.
 
-use guardian_core::names;
 use guardian_e2e::{
     Done, Failure, Kubectl, Namespace, Outcome, application, eventually, guardian, installation, is_guarded, namespace, policy,
 };
+use guardian_objects::names;
 use serde_json::{Value, json};
 
 use crate::admission::policy_text;
@@ -92,8 +92,9 @@ async fn a_policy_that_came_before_its_namespace_was_enabled_guards_nothing_unti
         assert!(!is_guarded(&ns.kubectl.get("statefulset", "app").await?));
 
         let approve = async |more: &str| {
-            let done =
-                guardian(&["approve", "-n", &ns.name, "--installation", &installation(), "-o", "json", more]).await?.json()?;
+            let done = guardian(&["policy", "approve", "-n", &ns.name, "--installation", &installation(), "-o", "json", more])
+                .await?
+                .json()?;
             Outcome::Ok(done["policies"][0]["approved"].clone())
         };
         assert_eq!(approve("--dry-run").await?, true);
@@ -103,7 +104,7 @@ async fn a_policy_that_came_before_its_namespace_was_enabled_guards_nothing_unti
         let touched = json!({"spec": {"template": {"metadata": {"annotations": {"touched": "after approval"}}}}}).to_string();
         ns.kubectl.run(&["patch", "statefulset", "app", "--type=merge", "--patch", &touched]).await?.ok()?;
         assert!(is_guarded(&ns.kubectl.get("statefulset", "app").await?), "whichever replica is asked");
-        let again = guardian(&["approve", "-n", &ns.name, "--installation", &installation()]).await?.ok()?;
+        let again = guardian(&["policy", "approve", "-n", &ns.name, "--installation", &installation()]).await?.ok()?;
         assert!(again.stdout.contains("no policies are waiting for approval"), "{}", again.stdout);
         Ok(())
     })

@@ -8,5 +8,6 @@ mod guard;
 pub(crate) mod jobs;
 mod loss;
 pub(crate) mod postgres;
+mod released;
 
 use jobs::{WITHIN, patiently};

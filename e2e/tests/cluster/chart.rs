@@ -55,14 +55,12 @@ replacements:
     options: {delimiter: '\"', index: 1}",
     ),
     (
-        "{notifications: {secret: notify}}",
+        "{notifications: {secret: chat}}",
         "resources: [../../base]
 patches:
 - target: {kind: Deployment, name: guardian-controller}
   patch: |
-    - {op: add, path: /spec/template/spec/containers/0/args/-, value: --notifications=/notifications}
-    - {op: add, path: /spec/template/spec/containers/0/volumeMounts, value: [{name: notifications, mountPath: /notifications, readOnly: true}]}
-    - {op: add, path: /spec/template/spec/volumes, value: [{name: notifications, secret: {secretName: notify, optional: true}}]}",
+    - {op: replace, path: /spec/template/spec/volumes/0/secret/secretName, value: chat}",
     ),
     ("{networkPolicies: {enabled: true}}", "resources: [../../base]\ncomponents: [../../components/network-policies]"),
     ("{webhook: {hostNetwork: {enabled: true}}}", "resources: [../../base]\ncomponents: [../../components/host-network]"),

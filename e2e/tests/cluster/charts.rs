@@ -4,10 +4,10 @@
 use std::path::Path;
 use std::time::Duration;
 
-use guardian_core::names;
 use guardian_e2e::drill::Drill;
 use guardian_e2e::page::{read, typed};
 use guardian_e2e::{Failure, Outcome, eventually, guardian, installation, is_guarded, namespace, shell, shell_within};
+use guardian_objects::names;
 use serde_json::{Value, json};
 
 fn in_repository(path: &str) -> String {

@@ -127,7 +127,7 @@ async fn eject_takes_everything_out_of_the_templates_and_leaves_the_users_fields
         assert!(!text.contains("guardian"), "all of it is gone: {text}");
         assert_eq!(ejected["spec"]["template"]["spec"]["terminationGracePeriodSeconds"], 30, "as the API server defaulted it");
         let labels = Api::<Namespace>::all(ns.client.clone()).get(&ns.name).await?.metadata.labels.unwrap_or_default();
-        assert!(!labels.contains_key(guardian_core::names::ENABLED));
+        assert!(!labels.contains_key(guardian_objects::names::ENABLED));
         ns.replaced(&pod).await?;
         apply(2).await?;
         Ok(())

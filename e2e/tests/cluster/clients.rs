@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use guardian_core::names;
 use guardian_e2e::{Failure, Namespace, Outcome, eventually, guardian, namespace, policy, restarts};
+use guardian_objects::names;
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
 use serde_json::{Value, json};

@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::time::Duration;
 
-use guardian_core::names;
 use guardian_e2e::{Done, Failure, Namespace, Outcome, eventually, guardian, namespace};
+use guardian_objects::names;
 
 const WITHIN: Duration = Duration::from_mins(8);
 const FOLDER: &str = "PGDATA=/var/lib/postgresql/data/pgdata";

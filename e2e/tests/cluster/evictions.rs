@@ -1,8 +1,8 @@
 //! Drains: a pod that has the role is not evicted while the role can be handed over. The end of that wait takes 100 s and is tested
 //! without a cluster.
 
-use guardian_core::names;
 use guardian_e2e::{Done, Namespace, Outcome, application, installation, namespace, policy, uid, until};
+use guardian_objects::names;
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::Pod;
 use kube::{Api, ResourceExt as _};

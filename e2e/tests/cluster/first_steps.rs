@@ -168,7 +168,7 @@ async fn eject_leaves_no_partition_of_an_interrupted_guard() -> Outcome {
         run(ns, "disable NS --eject --yes").await?.ok()?;
         let set = ns.kubectl.get("statefulset", "db").await?;
         assert_eq!(set["spec"]["updateStrategy"]["rollingUpdate"]["partition"], 0);
-        assert!(!set.to_string().contains(guardian_core::names::FIRST_RESTART), "{set}");
+        assert!(!set.to_string().contains(guardian_objects::names::FIRST_RESTART), "{set}");
         ns.replaced(&old[0]).await.map(drop)
     })
     .await

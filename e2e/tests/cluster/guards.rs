@@ -1,7 +1,7 @@
 //! Guards: which scaling and deletions a policy denies, and what disables the denials.
 
-use guardian_core::names;
 use guardian_e2e::{Done, Kubectl, Namespace, Outcome, application, namespace, policy, until_gone};
+use guardian_objects::names;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{self, ConfigMap};
 use kube::Api;

@@ -30,12 +30,9 @@ async fn check_names_the_missing_programs_and_guard_adds_them_for_every_kind_of_
         namespace::not_enabled_within("hardened", WITHIN, async |ns| {
             let digest = start_with_rows(ns, IMAGE).await?;
             let pod_before = ns.ready(FIRST).await?;
-            for edit in ["", "s/basic@[0-9]*/basic@4/"] {
-                let check = format!("guardian check -n shop {SET} -f <(guardian new -n shop {SET} | sed '{edit}')");
-                let checked = run(ns, &check).await?;
-                assert_eq!(checked.code, Some(1), "{checked:?}");
-                assert!(checked.stdout.contains("lacks grep, sed") && checked.stdout.contains("inject: {shell"), "{checked:?}");
-            }
+            let checked = run(ns, &format!("guardian check -n shop {SET} -f <(guardian new -n shop {SET})")).await?;
+            assert_eq!(checked.code, Some(1), "{checked:?}");
+            assert!(checked.stdout.contains("lacks grep, sed") && checked.stdout.contains("inject: {shell"), "{checked:?}");
             assert_eq!(ns.ready(FIRST).await?.uid(), pod_before.uid());
 
             let guardian = async |command: &str| bucket.shell(&format!("guardian {command} -n {} {SET}", ns.name)).await?.ok();
@@ -45,7 +42,7 @@ async fn check_names_the_missing_programs_and_guard_adds_them_for_every_kind_of_
             guardian("backup create").await?;
             guardian("backup base").await?;
             let moment = sql(ns, FIRST, NOW).await?;
-            for restore in [format!("restore --to-time {}", moment.trim()), "restore dump --backup latest".to_owned()] {
+            for restore in [format!("restore time --to-time {}", moment.trim()), "restore dump --backup latest".to_owned()] {
                 sql(ns, FIRST, "delete from orders where id > 10").await?;
                 guardian(&format!("{restore} --replace --yes")).await?;
                 assert_eq!(sql(ns, FIRST, DIGEST).await?, digest, "{restore}");

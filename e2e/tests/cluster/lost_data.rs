@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use guardian_core::names;
 use guardian_e2e::{Failure, Namespace, Outcome, eventually, guardian, namespace};
+use guardian_objects::names;
 use serde_json::{Value, json};
 
 use crate::data::{install, sql, until_status, with_orders};
@@ -77,7 +77,7 @@ async fn a_renamed_set_without_a_policy_is_warned_and_reported_once_its_predeces
         delete_set(ns, "postgres").await?;
         let problems = until_status(ns, "shop-db", "has taken the place of postgres").await?;
         assert!(problems.contains("PVC data-postgres-0"), "{problems}");
-        guardian(&["backup", "accept", "-n", &ns.name, "shop-db"]).await?.ok()?;
+        guardian(&["data", "accept", "-n", &ns.name, "shop-db"]).await?.ok()?;
         until_status(ns, "shop-db", "").await.map(drop)
     })
     .await

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use guardian_core::names;
 use guardian_e2e::{Failure, Kubectl, Namespace, Outcome, eventually, example, guardian, installation, namespace};
+use guardian_objects::names;
 use serde_json::Value;
 
 /// An API server sets defaults in what it stores. So the output of `inject` also goes through the API server, in a namespace without the guardian.

@@ -1,22 +1,13 @@
-//! Whether the commands know which volumes outlive their pod, with the newest policy and with one that sees only the mount table.
+//! Whether the commands know which volumes outlive their pod, with the present policy and with a released one that sees only the mount table.
 
-use std::path::Path;
-
-use guardian_core::policy::Engine;
-use guardian_e2e::{Namespace, Outcome, application, guardian, namespace, policy, shell};
+use guardian_e2e::{Failure, Namespace, Outcome, application, guardian, namespace, policy, released_copy};
 use serde_json::{Value, json};
 
 use crate::admission::policy_text;
 use crate::data::until_status;
 
-const RELEASED: &str = "redis-basic@4";
-
-fn policy_from(app: &str, version: &str) -> Value {
-    policy("redis", &policy_text(app, &format!("from: {version}")), &[])
-}
-
-fn newest() -> String {
-    Engine::find("redis-basic").map(Engine::newest).unwrap_or_default()
+fn present_policy(app: &str) -> Value {
+    policy("redis", &policy_text(app, "from: redis-basic"), &[])
 }
 
 /// Starts a Redis with a PVC on tmpfs at `/claim`, and with temporary volumes below that. Its image declares a volume at `/data`.
@@ -51,10 +42,13 @@ async fn check_and_guard_count_a_claim_on_tmpfs_and_no_temporary_volume() -> Out
             [("claim", "/claim", true), ("memory", "/claim/memory", false), ("brief", "/claim/brief", false)]
         {
             start(ns, name, folder).await?;
-            for version in [RELEASED, &newest()] {
-                let line =
-                    format!("guardian check -n {} {name} -o json -f - <<'END'\n{}\nEND", ns.name, policy_from(name, version));
-                let checked = shell(Path::new("."), &line).await?;
+            for (version, policy) in
+                [("released", released_copy("redis", name, "redis-basic@4")?), ("present", present_policy(name))]
+            {
+                let file = tempfile::NamedTempFile::new().map_err(|error| Failure::Unexpected(error.to_string()))?;
+                serde_json::to_writer(&file, &policy)?;
+                let path = file.path().display().to_string();
+                let checked = guardian(&["check", "-n", &ns.name, name, "-o", "json", "-f", &path]).await?;
                 let is_content = checked.stdout.contains(&format!("{folder} is on "));
                 let has_alarm = checked.stdout.contains("persistent volume");
                 assert_eq!((is_content, has_alarm), (is_kept, !is_kept), "{version}: {checked:?}");
@@ -71,7 +65,7 @@ async fn check_and_guard_count_a_claim_on_tmpfs_and_no_temporary_volume() -> Out
 #[tokio::test]
 async fn status_reports_data_on_a_volume_that_the_image_declares() -> Outcome {
     namespace::enabled("declared-volume", async |ns| {
-        ns.kubectl.apply_objects(&[policy_from("redis", &newest())]).await?;
+        ns.kubectl.apply_objects(&[present_policy("redis")]).await?;
         start(ns, "redis", "/data").await?;
         until_status(ns, "redis", "The data in /data is on no volume that outlives the pod").await.map(drop)
     })

@@ -113,7 +113,7 @@ async fn a_wrong_delete_is_undone_beside_the_database_and_after_its_namespace_is
         let [original, moment, digest]: [String; 3] = before;
         patiently(async || until_gone(&Api::<v1::Namespace>::all(bucket.ns.client.clone()), &original).await).await?;
         namespace::enabled_within("recovered", WITHIN, async |ns| {
-            let restore = format!("restore --of {original}/{SET} --to-time");
+            let restore = format!("restore time --of {original}/{SET} --to-time");
             assert_fails(&run(bucket, ns, &format!("{restore} 2020-01-01T00:00:00Z")).await?, "cannot be restored");
             assert_eq!(ns.kubectl.run(&["get", "pods,pvc", "-o", "name"]).await?.stdout, "");
 
@@ -208,7 +208,7 @@ async fn the_archive_goes_on_through_a_failover_an_outage_and_a_gap_and_replicas
         .await?;
         let [original, moment, digest]: [String; 3] = before;
         namespace::enabled_within("members", WITHIN, async |ns| {
-            let restore = format!("restore --of {original}/{SET} --to-time {moment}");
+            let restore = format!("restore time --of {original}/{SET} --to-time {moment}");
             let install = async { until_pod(ns, FIRST).await.and(apply(ns, "postgres", ["256MB", "512MB"]).await) };
             tokio::try_join!(async { run(bucket, ns, &restore).await?.ok() }, install)?;
             settled(ns).await?;

@@ -5,8 +5,8 @@ use std::fs;
 use std::time::{Duration, Instant};
 
 use guardian_core::ledger::{self, Ledger};
-use guardian_core::names;
 use guardian_e2e::{Failure, Namespace, Outcome, Prometheus, application, eventually, monitoring, namespace, policy};
+use guardian_objects::names;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::PostParams;

@@ -6,7 +6,8 @@ use guardian_core::ledger::ReserveState;
 use guardian_e2e::drill::{Drill, has_passed, rows};
 use guardian_e2e::page::{read, root, typed};
 use guardian_e2e::{
-    Failure, Namespace, Outcome, eventually, expandable, guardian, namespace, policy, restarts, shell_within, until,
+    Failure, Namespace, Outcome, eventually, expandable, guardian, namespace, policy, released_copy, restarts, shell_within,
+    until,
 };
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{Patch, PatchParams};
@@ -22,7 +23,7 @@ use crate::writer;
 const WITHIN: Duration = Duration::from_mins(12);
 const SINGLE: &str = include_str!("../../../examples/postgres-basic/statefulset.yaml");
 const REPLICATED: &str = include_str!("../../../examples/postgres/statefulset.yaml");
-const FULL_POLICY: &str = "from: postgres@6\nwith: {primaryService: postgres-primary}";
+const FULL_POLICY: &str = "from: postgres\nwith: {primaryService: postgres-primary}";
 const FILLER: &str = "/var/lib/postgresql/data/filler";
 
 /// The files on a volume of this class count as the container's memory.
@@ -164,7 +165,7 @@ async fn leaves_a_crash_loop(policy: &str, manifests: &str, pods: &[&str]) -> Ou
 
 #[tokio::test]
 async fn a_single_server_leaves_a_crash_loop_on_a_full_volume() -> Outcome {
-    leaves_a_crash_loop("from: postgres-basic@5", SINGLE, &[FIRST]).await
+    leaves_a_crash_loop("from: postgres-basic", SINGLE, &[FIRST]).await
 }
 
 #[tokio::test]
@@ -175,7 +176,7 @@ async fn all_members_leave_a_crash_loop_on_full_volumes() -> Outcome {
 #[tokio::test]
 async fn a_pod_is_recreated_neither_for_a_typo_nor_during_a_repair() -> Outcome {
     namespace::enabled_within("repair", WITHIN, async |ns| {
-        store_policy(ns, "from: postgres-basic@5").await?;
+        store_policy(ns, "from: postgres-basic").await?;
         install(ns, &with_small_volume(SINGLE)).await?;
         until_reserves(ns, &[ReserveState::Held]).await?;
         let before = ns.ready(FIRST).await?;
@@ -212,16 +213,16 @@ async fn survives_two_crashes(ns: &Namespace, before: &Pod) -> Outcome {
 }
 
 #[tokio::test]
-async fn the_next_version_frees_a_server_that_is_stuck_and_warns_until_its_restart() -> Outcome {
+async fn the_present_text_frees_a_server_that_is_stuck_and_warns_until_its_restart() -> Outcome {
     namespace::enabled_within("stuck", WITHIN, async |ns| {
-        store_policy(ns, "from: postgres-basic@4").await?;
+        ns.kubectl.apply_objects(&[released_copy(SET, SET, "postgres-basic@4")?]).await?;
         install(ns, &with_small_volume(SINGLE)).await?;
         fill_until_read_only(ns).await?;
         let before = ns.ready(FIRST).await?;
         // The released version would wait for another 32 MiB.
         ns.kubectl.exec(FIRST, &["sh", "-c", &format!("truncate -s $(($(stat -c %s {FILLER}) - (24 << 20))) {FILLER}")]).await?;
-        until_status_prints(ns, "can stay read-only").await?;
-        store_policy(ns, "from: postgres-basic@5").await?;
+        until_status_prints(ns, "can leave PostgreSQL read-only").await?;
+        store_policy(ns, "from: postgres-basic").await?;
         until_it_writes(ns).await?;
         let after = ns.ready(FIRST).await?;
         assert_eq!((restarts(&after), after.metadata.uid), (restarts(&before), before.metadata.uid));
@@ -252,16 +253,16 @@ async fn a_kill_for_lack_of_memory_is_reported_whether_or_not_the_container_surv
 #[tokio::test]
 async fn each_way_out_removes_the_reserve_and_the_brake() -> Outcome {
     namespace::enabled_within("way-out", WITHIN, async |ns| {
-        store_policy(ns, "from: postgres-basic@5").await?;
+        store_policy(ns, "from: postgres-basic").await?;
         install(ns, &with_small_volume(SINGLE)).await?;
         let is_removed = format!("rm {FILLER} && test ! -e $PGDATA/pg_wal/pgsql_tmp_reserve");
-        for way_out in ["from: postgres-basic@5\nwithout: [reserve]", "from: postgres-basic@3"] {
+        for way_out in ["from: postgres-basic\nwithout: [reserve]", "from: postgres-basic@3"] {
             fill_until_read_only(ns).await?;
             store_policy(ns, way_out).await?;
             until_reserves(ns, &[]).await?;
             until_it_writes(ns).await?;
             ns.kubectl.exec(FIRST, &["sh", "-c", &is_removed]).await?;
-            store_policy(ns, "from: postgres-basic@5").await?;
+            store_policy(ns, "from: postgres-basic").await?;
         }
         fill_until_read_only(ns).await?;
         guardian(&["disable", &ns.name, "--yes"]).await?.ok()?;

@@ -1,7 +1,7 @@
 //! Members leave before a scale-in removes their pods, and the number of replicas remains a field of whoever applies it.
 
-use guardian_core::names;
 use guardian_e2e::{Done, Namespace, Outcome, application, namespace, policy, until};
+use guardian_objects::names;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::Pod;

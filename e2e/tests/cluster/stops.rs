@@ -1,7 +1,7 @@
 //! A pod that is stopped receives the reason in time for its preStop hook.
 
-use guardian_core::names;
 use guardian_e2e::{Failure, Namespace, Outcome, application, namespace, policy, until, until_gone};
+use guardian_objects::names;
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::EvictParams;
 

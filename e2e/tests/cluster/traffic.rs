@@ -1,7 +1,7 @@
 //! Services send only to the pods that should serve.
 
-use guardian_core::names;
 use guardian_e2e::{Failure, Namespace, Outcome, application, eventually, guardian, installation, namespace, policy};
+use guardian_objects::names;
 use serde_json::{Value, json};
 
 use crate::admission::policy_text;

@@ -1,8 +1,8 @@
 //! Guarded updates: the order of the pods, what `kubectl rollout` says meanwhile, and a template that does not work.
 
 use guardian_core::ledger::Verdict;
-use guardian_core::names;
 use guardian_e2e::{Failure, Namespace, Outcome, application, eventually, guardian, namespace, policy, uid, until};
+use guardian_objects::names;
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
 use serde_json::json;

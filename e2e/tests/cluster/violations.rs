@@ -1,8 +1,8 @@
 //! The harness itself: harm that a test did not ask for ends it, also while the test waits for something else.
 
 use futures::future::pending;
-use guardian_core::names;
 use guardian_e2e::{Failure, Outcome, Violation, application, namespace};
+use guardian_objects::names;
 
 /// Starts two pods, runs a kubectl command, and then waits for ever.
 async fn violation_after(command: &[&str]) -> Outcome<Violation> {

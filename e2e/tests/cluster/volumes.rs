@@ -45,7 +45,7 @@ async fn until_printed(ns: &Namespace, command: &str, set: &str, words: &str) ->
 }
 
 async fn replace(ns: &Namespace, set: &str, pod: &str) -> Outcome<Done> {
-    guardian(&["replace", "-n", &ns.name, set, "--pod", pod, "--yes"]).await
+    guardian(&["volume", "replace", "-n", &ns.name, set, "--pod", pod, "--yes"]).await
 }
 
 async fn assert_refused(ns: &Namespace, set: &str, pod: &str, words: &str) -> Outcome {
@@ -152,7 +152,7 @@ async fn a_class_that_cannot_expand_is_reported_and_an_interrupted_replacement_g
         ns.kubectl.apply_objects(&[db_policy(&format!("{join}volumes: {{data: {{size: 20Mi}}}}"))]).await?;
         until_printed(ns, "status", "db", "PVC data-db-1 cannot grow: its StorageClass does not allow expansion").await?;
         for mistake in [&["--pod", "db-1"][..], &["--pod", "db-7", "--yes"]] {
-            let done = guardian(&[&["replace", "-n", &ns.name, "db"], mistake].concat()).await?;
+            let done = guardian(&[&["volume", "replace", "-n", &ns.name, "db"], mistake].concat()).await?;
             assert_eq!(done.code, Some(2), "{done:?}");
         }
 

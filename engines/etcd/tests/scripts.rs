@@ -418,7 +418,7 @@ fn the_last_member_keeps_its_data_in_place_if_the_restore_fails() {
 mod beside_version_1 {
     use super::{DATA, DB, JOINED, JOINING, LEARNER, MEMBERS, as_learner, init, init_with_data, script};
 
-    const VERSIONS: [&str; 2] = ["etcd@1", "etcd@2"];
+    const VERSIONS: [&str; 3] = ["etcd@1", "etcd@3", "etcd"];
 
     #[test]
     fn both_versions_leave_a_learner_that_both_promote() {
@@ -447,54 +447,5 @@ mod beside_version_1 {
             let script = init_with_data(policy, "member/exists").folder(JOINING).file("/var/lib/etcd/data.old/rest", "rest");
             script.run().succeeds().keeps(DATA).keeps(MEMBERS);
         }
-    }
-}
-
-mod known_faults {
-    use super::{DATA, DB, JOINED, NO_QUORUM, WAL, init, init_with_data, script, with_a_leader};
-
-    const POLICY: &str = "etcd@1";
-
-    /// The script should fail, because etcd bootstraps an empty cluster in this folder.
-    #[test]
-    fn an_empty_folder_counts_as_the_data_of_a_member() {
-        init(POLICY, 0, "member/exists").folder(DATA).run().succeeds();
-    }
-
-    /// The hook should wait until the member has caught up with a leader.
-    #[test]
-    fn a_member_without_a_leader_has_rejoined() {
-        script(POLICY, "promote.sh", "rejoin", 1).file(NO_QUORUM, "").run().succeeds();
-    }
-
-    /// The task should do nothing, because the writes between its snapshot and the restart are lost.
-    #[test]
-    fn a_member_that_has_a_leader_goes_on_alone() {
-        with_a_leader(POLICY).run().succeeds().calls("kill 1");
-    }
-
-    /// The data should stay until a cluster with a quorum answers.
-    #[test]
-    fn the_data_of_a_member_that_has_left_is_deleted_without_a_quorum() {
-        init_with_data(POLICY, "left/exists").file(NO_QUORUM, "").run().keeps_waiting().lacks(DATA);
-    }
-
-    /// The data should stay until the first pod has restored its own, because the other volumes may be the only readable ones.
-    #[test]
-    fn the_other_pods_of_a_copy_delete_the_data_before_a_cluster_exists() {
-        let script = init(POLICY, 1, "copy/unknown").file(DB, "keys of the original").file(NO_QUORUM, "");
-        script.run().keeps_waiting().lacks(DATA);
-    }
-
-    /// The script should fail, because an error of `grep` does not show that the data belongs to another cluster.
-    #[test]
-    fn a_backend_file_that_cannot_be_read_counts_as_the_data_of_another_cluster() {
-        init(POLICY, 1, "copy/unknown").file(WAL, "WAL").run().succeeds().deletes(WAL).has(DB, JOINED);
-    }
-
-    /// The pod should wait for a quorum. With its old Raft log, it can vote for a member that lacks acknowledged writes.
-    #[test]
-    fn a_restored_volume_starts_with_its_vote_if_the_cluster_does_not_answer() {
-        init_with_data(POLICY, "copy/exists").file(NO_QUORUM, "").run().succeeds().keeps(DATA);
     }
 }

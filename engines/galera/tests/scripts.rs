@@ -308,35 +308,3 @@ mod beside_the_first_version {
         position("5f0c-1:21").volume("new/exists").folder(DATA).run().prints("none");
     }
 }
-
-mod known_faults {
-    use super::{BOOTSTRAP, DATA, FIRST_VERSION as POLICY, beside_a_cluster, fence, first_position, init, restart, with_data};
-
-    /// The script should fail, so that the others wait for this member, which may have the newest data.
-    #[test]
-    fn a_member_that_cannot_tell_its_position_counts_as_empty() {
-        first_position("5f0c-1:21").run().prints("none");
-        with_data(first_position("00000000-0000:-1")).run().prints("none");
-    }
-
-    /// The script should fail, because a missing data directory on a member's volume may be a wrong path or a wrong mount.
-    #[test]
-    fn a_member_without_its_data_folder_gets_an_empty_one() {
-        beside_a_cluster(init(POLICY, 1, "member/exists")).run().succeeds().creates(DATA);
-    }
-
-    #[test]
-    fn a_pod_without_a_database_may_start_the_cluster() {
-        restart(POLICY).run().succeeds().creates(BOOTSTRAP);
-    }
-
-    #[test]
-    fn no_cluster_is_created_if_the_first_ordinal_is_not_0() {
-        init(POLICY, 5, "new/new").env("GUARDIAN_FIRST_ORDINAL", "5").run().keeps_waiting();
-    }
-
-    #[test]
-    fn fence_succeeds_without_the_address_of_the_lost_pod() {
-        fence(POLICY, "", &[]).run().succeeds();
-    }
-}

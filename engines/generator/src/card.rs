@@ -1,6 +1,5 @@
 //! The keys of `engine.yaml` that the generator reads. The core's `Card` has all keys, and rejects unknown ones.
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use serde::Deserialize;
@@ -19,9 +18,6 @@ pub(crate) struct Card {
     /// The scripts that the guardian's commands run by themselves, relative to the engine's folder.
     #[serde(default)]
     pub(crate) commands: Vec<PathBuf>,
-    pub(crate) versions: Vec<Version>,
-    #[serde(default)]
-    pub(crate) stages: Stages,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Deserialize)]
@@ -54,9 +50,6 @@ pub(crate) struct Manifest {
     pub(crate) stateful_set: String,
     /// The files that become keys of the ConfigMap, in order, relative to the engine's folder.
     pub(crate) scripts: Vec<PathBuf>,
-    /// Whether the newest version was released with the functions that its scripts never call. The next version must not have this key.
-    #[serde(default)]
-    pub(crate) keeps_unused_functions: bool,
     /// Whether the scripts have no comments at all, because the policy would otherwise be too large.
     #[serde(default)]
     pub(crate) omits_comments: bool,
@@ -81,35 +74,4 @@ impl CheckedScripts {
             Self::BackupTasks => file_name.starts_with("backup-").then_some(OnFault::Fail),
         }
     }
-}
-
-#[derive(Deserialize)]
-pub(crate) struct Version {
-    /// The SHA-256 of the manifest, once the version is released.
-    pub(crate) released: Option<String>,
-}
-
-/// The stages of `.ci/stages.sh` that test a policy with its real database.
-#[derive(Default, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-pub(crate) struct Stages {
-    /// The drills of a full policy.
-    pub(crate) incidents: Option<Stage>,
-    /// The drills of the fixtures that behave like charts.
-    pub(crate) charts: Option<Stage>,
-    /// The round trips of the backup tasks, by the name of the server in `e2e/dumps`.
-    pub(crate) dumps: BTreeMap<String, Stage>,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-pub(crate) struct Stage {
-    /// Its usual time on two cores.
-    pub(crate) seconds: u32,
-    /// Whether `make check` and CI leave it out, so that only `make test-all` and `make stages` run it.
-    #[serde(default)]
-    pub(crate) on_request: bool,
-    /// Whether other stages cover the same Rust, so that a change of only that does not make it due.
-    #[serde(default)]
-    pub(crate) sampled: bool,
 }

@@ -13,13 +13,6 @@ pub enum Error {
     Card(PathBuf, String),
     #[error("{0} includes itself, directly or through another file")]
     IncludesItself(PathBuf),
-    #[error(
-        "{name}@{version} is released, and its sources no longer give the released text. Undo the change, or add an entry to \
-         `versions` in engines/{name}/engine.yaml"
-    )]
-    SourcesOfReleased { name: String, version: usize },
-    #[error("{0} does not have the text that was released: restore it from git")]
-    TextOfReleased(PathBuf),
     #[error("{0} lacks the two comments that mark its generated table: restore them from git")]
     NoMarks(PathBuf),
 }

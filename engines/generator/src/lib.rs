@@ -7,6 +7,7 @@ mod card;
 mod engine;
 mod error;
 pub mod listings;
+mod released;
 mod script;
 #[cfg(test)]
 mod tests;
@@ -18,6 +19,7 @@ pub use engine::Engine;
 pub use error::Error;
 use guardian_policy_text::trim;
 pub use guardian_policy_text::{functions, manifest, programs, shared};
+pub use released::Released;
 pub use script::standalone_script;
 
 /// The repository that has the package of the running program or test. Cargo sets the variable for each run, so checkouts that share a

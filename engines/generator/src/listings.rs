@@ -1,10 +1,10 @@
-//! The files outside of `engines/` and `examples/` that list all built-in policies: stages, test modules and the manual's table.
+//! The files outside of `engines/` and `examples/` that list all built-in policies: test modules and the manual's table.
 
 use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::card::{Level, Stage};
+use crate::card::Level;
 use crate::engine::Engine;
 use crate::error::{Error, read, write};
 
@@ -34,26 +34,10 @@ pub fn outdated(repository: &Path) -> Result<Vec<Listing>, Error> {
 fn all(repository: &Path, engines: &[Engine]) -> Result<Vec<Listing>, Error> {
     let file = |path: &str, text| Listing { path: repository.join(path), text };
     Ok(vec![
-        file(".ci/engine-stages.sh", stages(engines)),
         file("crates/testing/scripts/tests/scripts/engines.rs", script_tests(engines)),
         file("e2e/tests/cluster/charts/fixtures.rs", fixtures(engines)),
         between_marks(&repository.join("docs/databases.md"), &table(engines))?,
     ])
-}
-
-fn stages(engines: &[Engine]) -> String {
-    let line = |kind: &str, engine: &Engine, stage: &Stage| {
-        let when = if stage.on_request { "request" } else { "-" };
-        let scope = if stage.sampled { "sampled " } else { "" };
-        format!("{scope}{kind} {} {} {when}", engine.name, stage.seconds)
-    };
-    let incidents = engines.iter().filter_map(|engine| Some(line("incidents", engine, engine.card.stages.incidents.as_ref()?)));
-    let dumps = engines.iter().flat_map(|engine| {
-        engine.card.stages.dumps.iter().map(move |(server, stage)| format!("{} {server}", line("dumps", engine, stage)))
-    });
-    let charts = engines.iter().filter_map(|engine| Some(line("charts", engine, engine.card.stages.charts.as_ref()?)));
-    let lines: Vec<String> = incidents.chain(dumps).chain(charts).collect();
-    format!("# shellcheck shell=bash\n# {GENERATED}\n{}\n", lines.join("\n"))
 }
 
 fn script_tests(engines: &[Engine]) -> String {
@@ -67,7 +51,7 @@ fn script_tests(engines: &[Engine]) -> String {
 /// The example of a basic policy behaves like a chart, and so does each file in `tests/charts`.
 fn fixtures(engines: &[Engine]) -> String {
     let mut text = format!("// {GENERATED}\nfixtures! {{\n");
-    for engine in engines.iter().filter(|engine| engine.card.stages.charts.is_some()) {
+    for engine in engines {
         let files = fs::read_dir(engine.sources.join("tests/charts")).into_iter().flatten().flatten();
         let mut kinds: Vec<String> =
             files.filter_map(|file| Some(identifier(file.file_name().to_str()?.strip_suffix(".yaml")?))).collect();
@@ -75,7 +59,9 @@ fn fixtures(engines: &[Engine]) -> String {
         if engine.card.level == Level::Basic {
             kinds.insert(0, "example".to_owned());
         }
-        let _ = writeln!(text, "    {}: {};", identifier(&engine.name), kinds.join(", "));
+        if !kinds.is_empty() {
+            let _ = writeln!(text, "    {}: {};", identifier(&engine.name), kinds.join(", "));
+        }
     }
     text + "}\n"
 }

@@ -1,4 +1,4 @@
-//! The command behind `make listings`, `make unpack` and `make pack`.
+//! The command behind `make listings` and `make unpack`.
 
 #![expect(clippy::print_stdout, clippy::print_stderr, reason = "it is a command")]
 
@@ -6,16 +6,15 @@ use std::env;
 use std::path::Path;
 use std::process::ExitCode;
 
-use guardian_generator::{Engine, Error, listings, repository};
+use guardian_generator::{Engine, Error, Released, listings, repository};
 
 fn main() -> ExitCode {
     let arguments: Vec<String> = env::args().skip(1).collect();
     let result = match arguments.as_slice() {
         [command] if command == "listings" => write_listings(),
-        [command] if command == "pack" => pack(),
         [command, folder] if command == "unpack" => unpack(Path::new(folder)),
         _ => {
-            eprintln!("usage: guardian-generator listings | pack | unpack FOLDER");
+            eprintln!("usage: guardian-generator listings | unpack FOLDER");
             return ExitCode::from(2);
         }
     };
@@ -36,15 +35,7 @@ fn write_listings() -> Result<(), Error> {
     Ok(())
 }
 
-fn pack() -> Result<(), Error> {
-    for engine in Engine::all(&repository())? {
-        if let Some(checksum) = engine.pack_newest()? {
-            println!("Add `released: {checksum}` to the last version in engines/{}/engine.yaml", engine.name);
-        }
-    }
-    Ok(())
-}
-
 fn unpack(folder: &Path) -> Result<(), Error> {
-    Engine::all(&repository())?.iter().try_for_each(|engine| engine.unpack_into(folder))
+    Engine::all(&repository())?.iter().try_for_each(|engine| engine.unpack_into(folder))?;
+    Released::all(&repository())?.iter().try_for_each(|text| text.unpack_into(folder))
 }

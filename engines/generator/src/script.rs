@@ -6,21 +6,15 @@ use crate::error::{Error, read};
 use crate::programs::{self, OnFault};
 use crate::trim::{without_comments, without_unused_functions};
 
-/// Whether a script gets the comments of the files that it includes. They would be a fifth of the larger policies.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum IncludedComments {
-    Keep,
-    Omit,
-}
-
-/// The script with its included files pasted in, and without its directives for ShellCheck.
+/// The script with its included files pasted in, and without its directives for ShellCheck. The comments of included files are left
+/// out, because they would be a fifth of the larger policies.
 ///
 /// A line `. ./FILE` or `. ../FILE`, without indentation, includes a file. It is ordinary shell syntax, so ShellCheck follows it.
-pub(crate) fn assemble(path: &Path, comments: IncludedComments) -> Result<String, Error> {
-    expand(path, &[], comments)
+pub(crate) fn assemble(path: &Path) -> Result<String, Error> {
+    expand(path, &[])
 }
 
-fn expand(path: &Path, included_by: &[PathBuf], comments: IncludedComments) -> Result<String, Error> {
+fn expand(path: &Path, included_by: &[PathBuf]) -> Result<String, Error> {
     let text = read(path)?;
     let path = path.canonicalize().map_err(|error| Error::File(path.to_owned(), error))?;
     if included_by.contains(&path) {
@@ -28,14 +22,14 @@ fn expand(path: &Path, included_by: &[PathBuf], comments: IncludedComments) -> R
     }
     let chain = [included_by, std::slice::from_ref(&path)].concat();
     let has_unwanted_shebang = !included_by.is_empty() && text.starts_with("#!");
-    let omits_comments = comments == IncludedComments::Omit && !included_by.is_empty();
+    let omits_comments = !included_by.is_empty();
     let is_omitted = |line: &str| {
         line.trim_start().starts_with("# shellcheck ") || omits_comments && (line == "#" || line.trim_start().starts_with("# "))
     };
     let mut script = String::new();
     for line in text.lines().skip(usize::from(has_unwanted_shebang)) {
         if let Some(file) = included_file(line) {
-            script.push_str(&expand(&path.with_file_name("").join(file), &chain, comments)?);
+            script.push_str(&expand(&path.with_file_name("").join(file), &chain)?);
         } else if !is_omitted(line) {
             script.push_str(line);
             script.push('\n');
@@ -53,6 +47,6 @@ fn included_file(line: &str) -> Option<&str> {
 /// # Errors
 /// If the file, or one that it includes, cannot be read.
 pub fn standalone_script(path: &Path) -> Result<String, Error> {
-    let whole = without_unused_functions(&assemble(path, IncludedComments::Omit)?);
+    let whole = without_unused_functions(&assemble(path)?);
     Ok(format!("#!/bin/sh\n{}", without_comments(&programs::checked(&whole, OnFault::Fail))))
 }

@@ -1,6 +1,5 @@
 //! Tests of each branch of Kafka's scripts, with loopback listeners for the brokers and stubs for Kafka's tools.
 
-mod known_faults;
 mod protocol;
 
 use guardian_script_tests::Script;

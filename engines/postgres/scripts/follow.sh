@@ -21,7 +21,7 @@ reset_settings() {
   touch "$settings"
   [ -e "$1/recovery.signal" ] || sed -i "/^restore_command = 'false'/d" "$settings"
   sed -i -e "/ = 'yeS'\$/b" -e '/^default_transaction_read_only/d' -e '/^primary_conninfo/d' "$settings"
-  echo "primary_conninfo = 'host=$PRIMARY_SERVICE$STANDBY_LOGIN'" >> "$settings"
+  echo "primary_conninfo = '$(conninfo_for "$PRIMARY_SERVICE")'" >> "$settings"
   remove_rejection "$1/pg_hba.conf"
   allow_replication "$1/pg_hba.conf"
 }

@@ -25,7 +25,7 @@ nowhere=/cut-off
 # Each wait is short, because its transaction can delay the replay.
 row=''
 while [ -z "$row" ]; do
-  row=$(psql -XAtq -v ON_ERROR_STOP=1 -c "alter system set primary_conninfo = 'host=$nowhere$STANDBY_LOGIN'" \
+  row=$(psql -XAtq -v ON_ERROR_STOP=1 -c "$(lock_conninfo)" -c "alter system set primary_conninfo = 'host=$nowhere$STANDBY_LOGIN'" \
     -c 'do $$ begin perform pg_reload_conf(); end $$' \
     -c "do \$\$ begin for attempt in 1..100 loop exit when $has_all_wal; perform pg_sleep(0.005), pg_stat_clear_snapshot(); end loop; end \$\$;
       select system_identifier, greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) - '0/0' from pg_control_system() where $has_all_wal")

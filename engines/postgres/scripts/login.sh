@@ -14,3 +14,8 @@ log_in_as_superuser() {
   export PGPASSWORD="${PGPASSWORD:-$value}" STANDBY_LOGIN=" user=$PGUSER passfile=/guardian/pgpass"
 }
 log_in_as_superuser
+
+# conninfo_for HOST prints a value for primary_conninfo. It has no password, because PostgreSQL logs that setting whenever it changes.
+# While kube-proxy updates its rules, a connection to a Service can be neither forwarded nor refused. The WAL receiver ignores
+# connect_timeout, and would wait for two minutes.
+conninfo_for() { printf %s "host=$1 tcp_user_timeout=5000$STANDBY_LOGIN"; }

@@ -31,6 +31,7 @@ answer() {
   case $1 in
   writes) reply_if accepts_writes;;
   metrics.postgres_follows) reply_with 'execute follows';;
+  metrics.postgres_connection_timeout_missing) reply_with 'execute lacks_timeout';;
   *) answer_common "$1";;
   esac
 }
@@ -44,4 +45,5 @@ connect -d postgres
 prepare flushed "$FLUSHED_IF_WRITABLE"
 prepare confirmed "$(confirmed_beyond "\$1")"
 prepare follows "$FOLLOWS"
+prepare lacks_timeout "select ($(streams_without_timeout))::int"
 run_monitor

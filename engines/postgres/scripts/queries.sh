@@ -6,6 +6,12 @@ define_queries() {
 }
 define_queries
 
+# Prints the condition that this standby streams from the Service, and would wait for two minutes if it had to connect again.
+streams_without_timeout() {
+  printf %s "current_setting('primary_conninfo') !~ 'tcp_user_timeout'
+    and exists (select from pg_stat_wal_receiver where status = 'streaming' and sender_host = '$PRIMARY_SERVICE')"
+}
+
 # confirmed_beyond LSN prints a query. The number in front of the list of names says how many standbys have to confirm a commit.
 confirmed_beyond() {
   printf %s "select setting = '' or coalesce(substring(setting from '(\d+)\s*\(')::int, 1) <=

@@ -10,7 +10,7 @@ set -eu
 
 # Any change of primary_conninfo restarts the WAL receiver, even a further space.
 reconnect() {
-  if [ "$(sql 'show primary_conninfo')" = "host=$PRIMARY_SERVICE$STANDBY_LOGIN" ]; then follow_here "$PRIMARY_SERVICE "; else follow_here "$PRIMARY_SERVICE"; fi
+  if [ "$(sql 'show primary_conninfo')" = "$(conninfo_for "$PRIMARY_SERVICE")" ]; then follow_here "$PRIMARY_SERVICE "; else follow_here "$PRIMARY_SERVICE"; fi
 }
 
 has_streamed_up_to() {

@@ -1,6 +1,8 @@
 # shellcheck shell=sh
-# primary_conninfo has no password, because PostgreSQL logs that setting whenever it changes.
-follow_here() { psql -XAtq -v ON_ERROR_STOP=1 -c "alter system set primary_conninfo = 'host=$1$STANDBY_LOGIN'" -c 'select pg_reload_conf()' > /dev/null; }
+follow_here() { psql -XAtq -v ON_ERROR_STOP=1 -c "alter system set primary_conninfo = '$(conninfo_for "$1")'" -c 'select pg_reload_conf()' > /dev/null; }
+
+# Prints a statement that takes a lock until the end of the session. The number has no meaning.
+lock_conninfo() { printf %s 'do $$ begin perform pg_advisory_lock(7305813046127559001); end $$'; }
 
 # Prints the newest timeline of which this pod has a WAL segment.
 own_timeline() {

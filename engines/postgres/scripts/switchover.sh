@@ -74,7 +74,7 @@ stop_writes() {
 
 point_others_at() {
   for other in $others; do
-    { on_peer "$other" "alter system set primary_conninfo = 'host=$1$STANDBY_LOGIN'" && on_peer "$other" 'select pg_reload_conf()' > /dev/null; } ||
+    { on_peer "$other" "alter system set primary_conninfo = '$(conninfo_for "$1")'" && on_peer "$other" 'select pg_reload_conf()' > /dev/null; } ||
       echo "$other could not be pointed at $1. Its rejoin does that later."
   done
 }

@@ -15,7 +15,7 @@ for peer in $GUARDIAN_READY_PEERS; do
 done
 # The first commit needs a standby. Their `rejoin` could connect them only after the Service has moved.
 for standby in $standbys; do
-  timeout 1 psql -h "$standby" -XAtq -c "alter system set primary_conninfo = 'host=$GUARDIAN_POD.$GUARDIAN_SERVICE$STANDBY_LOGIN'" \
+  timeout 1 psql -h "$standby" -XAtq -c "alter system set primary_conninfo = '$(conninfo_for "$GUARDIAN_POD.$GUARDIAN_SERVICE")'" \
     -c 'select pg_reload_conf()' > /dev/null || echo "$standby could not be pointed at this pod. Its rejoin does that later."
 done
 row=$(sql "select pg_promote(true, 25), pg_last_wal_replay_lsn(), ($ASYNCHRONOUS)")

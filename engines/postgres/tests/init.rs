@@ -45,7 +45,7 @@ const PG_BASEBACKUP: &str = r#"
 
 pub(super) const NO_ANCESTOR: &str = "echo 'could not find common ancestor of the timelines' >&2; exit 1";
 const PRIMARY_DIES: &str = "put /tmp/primary-down ''; echo 'connection to server failed' >&2; exit 1";
-const FOLLOWS: &str = "primary_conninfo = 'host=postgres-primary'";
+const FOLLOWS: &str = "primary_conninfo = 'host=postgres-primary tcp_user_timeout=5000'";
 
 /// The hook on a new volume with enough room, while the primary answers.
 pub(super) fn init() -> Script {
@@ -143,7 +143,10 @@ fn a_failed_entry_point_leaves_no_data_directory() {
 fn a_server_without_a_login_in_its_environment_replicates_with_a_password_file() {
     let done = with_entry_point(init()).run();
     done.succeeds().has("/guardian/pgpass", r"*:*:*:*:a\:b\\c");
-    done.has(&data("/postgresql.auto.conf"), "primary_conninfo = 'host=postgres-primary user=shop passfile=/guardian/pgpass'");
+    done.has(
+        &data("/postgresql.auto.conf"),
+        "primary_conninfo = 'host=postgres-primary tcp_user_timeout=5000 user=shop passfile=/guardian/pgpass'",
+    );
     init().run().succeeds().lacks("/guardian/pgpass");
 }
 
@@ -396,11 +399,20 @@ fn what_version_1_or_a_switchover_has_left_in_the_settings_is_removed() {
     pod.run().succeeds().has(&data("/postgresql.auto.conf"), FOLLOWS).has(&data("/pg_hba.conf"), "local all all trust");
 }
 
+/// A pod keeps its `init` when the guardian is upgraded.
 #[test]
-fn the_init_of_version_1_undoes_what_the_fence_of_version_2_has_set() {
-    let pod = super::known_faults::init_with_data("postgres@1").file("/tmp/primary-down", "");
-    let done = pod.file(&data("/postgresql.auto.conf"), "primary_conninfo = 'host=/cut-off'").run();
-    done.succeeds().has(&data("/postgresql.auto.conf"), FOLLOWS);
+fn the_init_of_an_earlier_release_undoes_what_the_present_fence_has_set() {
+    for policy in ["postgres@1", "postgres@6"] {
+        let pod = script(policy, "follow.sh", "init").stub("psql", "exit 2").stub("pg_isready", "exit 2");
+        let pod = pod
+            .stub("id", "echo 999")
+            .stub("pg_controldata", "echo 'Database cluster state: shut down'")
+            .file(ROWS, "own")
+            .file(&data("/PG_VERSION"), "15");
+        let pod = pod.stub("postgres", "echo 'postgres (PostgreSQL) 15.8'").file(&data("/standby.signal"), "");
+        let done = pod.file(&data("/postgresql.auto.conf"), "primary_conninfo = 'host=/cut-off'").run();
+        done.succeeds().has(&data("/postgresql.auto.conf"), "primary_conninfo = 'host=postgres-primary'");
+    }
 }
 
 #[test]

@@ -218,7 +218,7 @@ fn a_failover_promotes_the_chosen_standby() {
 #[test]
 fn a_failover_points_the_other_standby_at_the_new_primary() {
     let done = take_over("t").run();
-    done.calls("psql -h postgres-2.postgres.shop.svc -XAtq -c alter system set primary_conninfo = 'host=postgres-1.postgres'");
+    done.calls("psql -h postgres-2.postgres.shop.svc -XAtq -c alter system set primary_conninfo = 'host=postgres-1.postgres tcp_user_timeout=5000'");
     done.never_calls("psql -h postgres-0");
 }
 

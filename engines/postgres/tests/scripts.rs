@@ -2,7 +2,6 @@
 
 mod archive;
 mod init;
-mod known_faults;
 mod preflight;
 mod promotion;
 mod standby;

@@ -34,7 +34,7 @@ fn rejoin() -> Script {
 }
 
 const NEVER: &str = "1000";
-const FOLLOWS: &str = "primary_conninfo = 'host=postgres-primary'";
+const FOLLOWS: &str = "primary_conninfo = 'host=postgres-primary tcp_user_timeout=5000'";
 
 #[test]
 fn a_standby_has_rejoined_only_once_it_streams() {
@@ -121,4 +121,24 @@ fn for_a_pod_that_does_not_run_the_hook_only_waits() {
     let about_another = leave().ordinal(1).env("GUARDIAN_ABOUT", "postgres-2");
     about_another.run().succeeds().never_calls("alter system");
     about_another.env("STAYING_HAS_WAL", "f").run().fails();
+}
+
+/// `connection-timeout.sh` in a standby that streams without a timeout.
+fn connection_timeout(hook: &str) -> Script {
+    let psql = r#"
+        case $* in
+          *IDENTIFY_SYSTEM*) [ -z "${LOGIN_FAILS:-}" ];;
+          *conninfo=*) record "$(cat)";;
+          *pg_stat_wal_receiver*) echo "${LACKS_TIMEOUT:-1}";;
+        esac"#;
+    script("postgres", "connection-timeout.sh", hook).stub("psql", psql)
+}
+
+#[test]
+fn a_streaming_standby_gets_a_timeout_only_if_it_lacks_one_and_could_log_in_again() {
+    let task = || connection_timeout("tasks.set-connection-timeout");
+    task().run().succeeds().calls("conninfo=host=postgres-primary tcp_user_timeout=5000").calls("pg_advisory_lock");
+    task().env("LACKS_TIMEOUT", "0").run().succeeds().never_calls("alter system");
+    task().env("LOGIN_FAILS", "yes").run().fails().says("could not log in").never_calls("alter system");
+    connection_timeout("metrics.postgres_connection_timeout_missing").run().succeeds().says("1").never_calls("alter system");
 }

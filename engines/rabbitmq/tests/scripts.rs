@@ -306,7 +306,7 @@ fn queues_do_not_grow_if_they_can_do_without_the_node() {
 mod beside_earlier_versions {
     use super::{DATA, JOINED, NODE, init, script, with_cluster, with_data};
 
-    const VERSIONS: [&str; 3] = ["rabbitmq@1", "rabbitmq@2", "rabbitmq@3"];
+    const VERSIONS: [&str; 3] = ["rabbitmq@1", "rabbitmq@3", "rabbitmq"];
 
     #[test]
     fn all_versions_finish_an_interrupted_join() {
@@ -326,47 +326,5 @@ mod beside_earlier_versions {
             stopped(script(policy, "first.sh", "restart")).run().succeeds().creates(&format!("{NODE}/force_load"));
             stopped(init(policy, "member/exists")).file(&format!("{NODE}/force_load"), "").run().succeeds().keeps(DATA);
         }
-    }
-}
-
-mod known_faults {
-    use super::{DATA, init, leave, member, replicas, with_cluster, with_data};
-
-    const POLICY: &str = "rabbitmq@1";
-
-    /// The data should stay until another node answers.
-    #[test]
-    fn the_data_of_a_member_that_has_left_is_deleted_although_no_node_answers() {
-        with_data(init(POLICY, "left/exists")).run().keeps_waiting().lacks(DATA);
-    }
-
-    /// The data should stay while queues lack a quorum without this node, because it may hold their only messages.
-    #[test]
-    fn a_restored_volume_is_deleted_because_a_port_is_open() {
-        with_cluster(with_data(init(POLICY, "copy/exists"))).file("/tmp/no-quorum", "").run().keeps_waiting().lacks(DATA);
-    }
-
-    /// The pod should wait for the others. With their old Raft logs, its replicas can outvote confirmed messages.
-    #[test]
-    fn a_restored_volume_starts_with_its_votes_if_no_node_answers() {
-        with_data(init(POLICY, "copy/exists")).run().succeeds().keeps(DATA);
-    }
-
-    /// The script should fail, because a missing folder on a member's volume may be a wrong path or a wrong mount.
-    #[test]
-    fn a_member_loses_its_replicas_because_its_folder_is_missing() {
-        with_cluster(init(POLICY, "member/exists")).run().succeeds().deletes(&replicas(1)).has(&member(1), "joined");
-    }
-
-    /// The script should fail, because RabbitMQ starts as an empty cluster of its own.
-    #[test]
-    fn the_data_of_another_node_name_counts_as_that_of_a_member() {
-        init(POLICY, "member/exists").file(&format!("{DATA}/rabbit@other/queues"), "own").run().succeeds();
-    }
-
-    /// The hook should fail, because a failed `cluster_status` does not show that the node is gone.
-    #[test]
-    fn leaving_succeeds_if_both_the_removal_and_its_check_fail() {
-        leave(POLICY).file("/tmp/forgetting-fails", "").file("/tmp/status-fails", "").run().succeeds().keeps(&member(2));
     }
 }

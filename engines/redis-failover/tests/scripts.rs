@@ -303,29 +303,3 @@ fn a_failover_says_up_to_when_it_has_the_writes_and_restores_min_replicas() {
     let done = failover().file(&fact(1, "heartbeat"), "7 history 0").run();
     done.says("at least up to noon").calls_in_order(&["min-replicas-to-write 0", "hset", "min-replicas-to-write 1"]);
 }
-
-mod known_faults {
-    use super::{bootstrap, fence};
-    use crate::engines::redis::servers::{Servers as _, fact, host};
-
-    const POLICY: &str = "redis-failover@1";
-
-    /// The hook should fail if a peer has keys.
-    #[test]
-    fn bootstrap_discards_the_data_of_a_peer() {
-        bootstrap(POLICY).empty(0).master(1, 1, 5).empty(2).run().succeeds().deletes(&fact(1, "keys"));
-    }
-
-    /// The answer should be `none`, because an empty replica with a position can win the failover.
-    #[test]
-    fn a_replica_that_has_not_finished_its_first_copy_has_a_position() {
-        let copying = fence(POLICY).file(&fact(1, "master"), &host(0)).file(&fact(1, "received"), "1").file(&fact(1, "slow"), "");
-        copying.run().prints("history 0");
-    }
-
-    /// The answer should keep a staler replica from winning, because the complete data set of this one is then overwritten.
-    #[test]
-    fn a_replica_that_has_restarted_with_its_data_has_no_position() {
-        fence(POLICY).master(1, 0, 1).file(&fact(1, "master"), &host(0)).run().prints("none");
-    }
-}

@@ -260,40 +260,6 @@ fn the_write_check_says_why_redis_refuses() {
     }
 }
 
-mod known_faults {
-    use super::{POLICY, init, rejoin};
-    use crate::engines::redis::servers::{Servers as _, fact, host};
-
-    fn first_version() -> String {
-        format!("{POLICY}@1")
-    }
-
-    /// The pod should wait until the primary has shown that it has data. If that returns empty, this copy is discarded.
-    #[test]
-    fn a_primary_that_does_not_answer_counts_as_one_with_data() {
-        rejoin(&first_version()).master(1, 0, 1).run().succeeds().has(&fact(1, "master"), &host(0));
-    }
-
-    /// The hook should end only at `master_link_status:up`.
-    #[test]
-    fn a_replica_has_joined_while_it_still_copies() {
-        rejoin(&first_version()).master(0, 0, 1).file(&fact(1, "slow"), "").run().succeeds().lacks(&fact(1, "keys"));
-    }
-
-    /// The pod should wait, because a replica that is only unreachable for a moment copies the empty data set afterwards.
-    #[test]
-    fn a_former_primary_starts_empty_if_no_peer_is_ready() {
-        init(&first_version()).pods("GUARDIAN_PRIMARY", &[1]).pods("GUARDIAN_READY_PEERS", &[]).run().succeeds();
-    }
-
-    /// The script should ask every pod in `GUARDIAN_PEERS`.
-    #[test]
-    fn a_former_primary_starts_empty_although_a_replica_with_an_ordinal_above_8_follows_it() {
-        let script = init(&first_version()).pods("GUARDIAN_PEERS", &[9]).pods("GUARDIAN_READY_PEERS", &[9]).replica(9, 1, 1);
-        script.run().succeeds().has(&fact(9, "master"), &host(1));
-    }
-}
-
 const SAVED_TIMEOUT: &str = "/guardian/redis-repl-timeout";
 
 /// `role` in a replica whose primary does not answer. `link` is the state that ROLE reports.

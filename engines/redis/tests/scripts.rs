@@ -46,15 +46,3 @@ fn the_metric_has_the_keys_of_each_database_and_fails_on_an_error() {
     keys(r"printf '# Keyspace\r\ndb0:keys=5,expires=0\r\ndb3:keys=1,expires=0\r\n'").prints("db0 5\ndb3 1");
     keys("echo 'NOAUTH Authentication required.'").fails().says("NOAUTH");
 }
-
-mod known_faults {
-    use super::POLICY;
-    use super::servers::{Servers as _, fact, script};
-
-    /// The hook should wait for the background save, as that of `redis-failover` does.
-    #[test]
-    fn pre_stop_writes_no_snapshot_during_a_background_save() {
-        let stop = script(POLICY, "save.sh", "preStop").empty(1).file(&fact(1, "saves-in-background"), "");
-        stop.run().fails().lacks(&fact(1, "saved"));
-    }
-}

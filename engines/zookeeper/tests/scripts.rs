@@ -335,7 +335,7 @@ fn the_role_of_the_leader_has_its_epoch() {
 mod beside_version_1 {
     use super::{CONFIG, DATA, ENSEMBLE, FIRST, SERVING, as_observer, config, init, vote_of, voters, with_data, with_ensemble};
 
-    const VERSIONS: [&str; 2] = ["zookeeper@1", "zookeeper@2"];
+    const VERSIONS: [&str; 3] = ["zookeeper@1", "zookeeper@2", "zookeeper"];
 
     #[test]
     fn both_versions_configure_an_observer_that_both_give_a_vote() {
@@ -354,40 +354,5 @@ mod beside_version_1 {
             let alone = with_data(init(policy, "member/exists")).file(FIRST, &voters(&[1])).file(CONFIG, &config(FIRST));
             alone.run().succeeds().keeps(DATA);
         }
-    }
-}
-
-mod known_faults {
-    use super::{
-        CONFIG, DATA, DYNAMIC, ENSEMBLE, FIRST, NOT_SERVING, SNAPSHOT, as_observer, config, init, vote_of, voters, with_data,
-        with_ensemble,
-    };
-
-    const POLICY: &str = "zookeeper@1";
-
-    /// The script should fail, because this server would vote without the transactions that it has acknowledged.
-    #[test]
-    fn a_member_without_data_starts_with_its_vote() {
-        init(POLICY, "member/exists").file(CONFIG, &config(DYNAMIC)).file(DYNAMIC, &voters(&[0, 1, 2])).run().succeeds();
-    }
-
-    /// The hook should wait until the server has synchronized with a leader.
-    #[test]
-    fn a_voter_without_a_leader_has_rejoined() {
-        vote_of(POLICY, "rejoin", NOT_SERVING).run().succeeds();
-    }
-
-    /// The script should fail, because a list that cannot be read does not show that the member has no vote.
-    #[test]
-    fn a_member_loses_its_data_and_its_vote_if_its_dynamic_configuration_cannot_be_read() {
-        let member = with_ensemble(with_data(init(POLICY, "member/exists"))).file(FIRST, &as_observer());
-        let done = member.file(CONFIG, &config("/data/zookeeper/missing")).run();
-        done.succeeds().deletes(SNAPSHOT).has(ENSEMBLE, &voters(&[0, 2]));
-    }
-
-    /// The pod should wait for the ensemble. With its old transaction log, it can elect a leader that lacks acknowledged writes.
-    #[test]
-    fn a_restored_volume_starts_with_its_vote_if_the_ensemble_does_not_answer() {
-        with_data(init(POLICY, "copy/exists")).run().succeeds().keeps(DATA).keeps(ENSEMBLE);
     }
 }

@@ -94,10 +94,7 @@ has made a moment before.
 {{- if and (eq $part "webhook") $own.hostNetwork.enabled }}
 {{- include "guardian.toHostNetwork" (list $object $container $own.hostNetwork) }}
 {{- else if and (eq $part "controller") ($values.notifications).secret }}
-{{- $secret := dict "secretName" $values.notifications.secret "optional" true }}
-{{- $_ := set $object.spec.template.spec "volumes" (list (dict "name" "notifications" "secret" $secret)) }}
-{{- $_ := set $container "volumeMounts" (list (dict "name" "notifications" "mountPath" "/notifications" "readOnly" true)) }}
-{{- $_ := set $container "args" (list "controller" "--notifications=/notifications") }}
+{{- $_ := set (first $object.spec.template.spec.volumes).secret "secretName" $values.notifications.secret }}
 {{- else if and (eq $part "certs") $values.certManager.enabled }}
 {{- $_ := set $container "args" (list "certs" "--only-paths") }}
 {{- end }}

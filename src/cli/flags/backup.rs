@@ -6,7 +6,7 @@ use std::time::Duration;
 use guardian_core::backup::loss::SHRINK_LIMIT;
 use guardian_core::backup::retention::Keep;
 use guardian_core::backup::steps::{self, BACKUP, LOG, PROOF};
-use guardian_core::quantity;
+use guardian_objects::quantity;
 
 use crate::cli::flags::duration;
 use crate::cli::flags::target::{WithoutVolumes, new_name};

@@ -3,7 +3,7 @@
 use guardian_core::backup::jobs::{self, Limits, Restic, Worker};
 use guardian_core::backup::rights::Rights;
 use guardian_core::policy::Resource;
-use guardian_core::quantity;
+use guardian_objects::quantity;
 
 use super::network::NetworkFlags;
 use crate::cli::output::print_manifests;

@@ -37,7 +37,7 @@ pub(super) fn show_without_restart(backups: &Backups) {
 }
 
 fn show_new_policy(policy: &Policy) {
-    let from = policy.engine().map_or_else(|| "without scripts".to_owned(), |(name, version)| format!("from {name}@{version}"));
+    let from = policy.engine().map_or_else(|| "without scripts".to_owned(), |engine| format!("from {}", engine.name));
     anstream::println!("  - Store the policy {}, {from}.", policy.name);
     if let Some(image) = &policy.inject.shell {
         anstream::println!("    Its pods get missing programs from {image}, which their nodes must be able to pull (--shell).");

@@ -2,7 +2,7 @@
 
 use guardian_core::finding::RESERVE;
 use guardian_core::policy::Policy;
-use guardian_core::quantity;
+use guardian_objects::quantity;
 
 use crate::ops::guard::{self, Member};
 

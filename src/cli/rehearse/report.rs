@@ -3,8 +3,8 @@
 use std::io::{self, Write};
 
 use anstyle::Style;
-use guardian_core::quantity::counted;
 use guardian_core::rehearse::{Ended, Replayed, Report};
+use guardian_objects::quantity::counted;
 use serde_json::{Value, json};
 
 use crate::cli::output::table::{self, or_dash};

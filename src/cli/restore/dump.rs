@@ -166,21 +166,19 @@ async fn show_replacement(request: &Request, runner: &Runner, chosen: Option<&Ch
     Ok(())
 }
 
-/// Has a Job show what the restore would replace, because only a Job can read the repository. Returns whether that has worked, which
-/// it does not with an older image.
+/// Has a Job show what the restore would replace, because only a Job can read the repository. Returns whether that has worked.
 async fn preview_in_job(set: &Set, about: &str, restore: &Worker, rights: &Rights) -> bool {
     let mut worker = Worker { name: jobs::name(about, "preview"), ..restore.clone() };
     worker.arguments.retain(|argument| argument != "--yes");
-    worker.arguments.insert(1, "dump".to_owned());
     worker.arguments.push("--preview".to_owned());
     let ended = remote::run(&set.cluster, &worker, rights, |line| say!("{line}")).await;
     ended.inspect_err(|error| say!("Warning: {error}")).is_ok()
 }
 
-/// The arguments with which a Job runs a restore. It cannot ask for confirmation, and its image may be older than the subcommand.
+/// The arguments with which a Job runs a restore. It cannot ask for confirmation.
 fn arguments(set: &Set, request: &Request) -> Vec<String> {
     let Request { id, of, scope, is_into_copy } = request;
-    let command = ["restore"].into_iter().chain(is_into_copy.then_some("dump")).map(str::to_owned);
+    let command = ["restore", "dump"].into_iter().map(str::to_owned);
     let copy = is_into_copy.then(|| set.uid());
     let values =
         [("backup", Some(id.as_str())), ("of", of.as_deref()), ("database", scope.database.as_deref()), ("into-copy", copy)];

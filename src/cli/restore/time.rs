@@ -172,6 +172,6 @@ impl Args {
             ("--yes", self.replace),
         ];
         let switches = switches.into_iter().filter(|(_, is_set)| *is_set).map(|(switch, _)| switch.to_owned());
-        ["restore".to_owned(), self.target.set.clone()].into_iter().chain(flags).chain(switches).collect()
+        ["restore".to_owned(), "time".to_owned(), self.target.set.clone()].into_iter().chain(flags).chain(switches).collect()
     }
 }

@@ -3,9 +3,10 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use guardian_core::known::{self, Phase, SetSummary};
 use guardian_core::ledger::Episode;
 use guardian_core::problem::{Entry, Problem};
-use guardian_core::quantity::counted;
+use guardian_objects::quantity::counted;
 use jiff::Timestamp;
 use maud::{Markup, html};
 
@@ -13,7 +14,6 @@ use super::table::{self, Cell, cell, name};
 use super::words::{self, Tone};
 use crate::dashboard::view::View;
 use crate::watched::Scope;
-use guardian_core::known::{self, Phase, SetSummary};
 
 /// Maximum number of rows. A row has about 1.5 kB, and after a change the whole table is sent to each viewer: 750 kB.
 const ROWS: usize = 500;

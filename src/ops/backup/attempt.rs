@@ -1,12 +1,11 @@
 //! One attempt at a backup: examines a pod, streams its dump into restic, and checks the dump before restic may keep it.
 
-use guardian_core::backup::built_in::is_built_in;
 use guardian_core::backup::contents::{Contents, Scanner};
 use guardian_core::backup::inventory::Inventory;
 use guardian_core::backup::stored::{self, DUMP_FILE};
 use guardian_core::dump_source::Choice;
 use guardian_core::lifecycle::command::Command;
-use guardian_core::names;
+use guardian_objects::names;
 use tokio_util::io::InspectWriter;
 
 use super::dump;
@@ -76,7 +75,7 @@ impl Maker<'_> {
     /// Fails if the dump lacks a database. Returns a warning if it lacks a table.
     fn check(&self, ordinal: u32, contents: &Contents, inventory: &Inventory) -> Result<Option<String>, Failure> {
         // A user's own inventory may call other things a database than the dump does.
-        let is_comparable = self.inventory.as_ref().is_some_and(|task| is_built_in(&task.hook));
+        let is_comparable = self.inventory.as_ref().is_some_and(|task| task.hook.is_built_in_backup_task());
         let expected = if is_comparable { inventory } else { &Inventory::default() };
         if let Err(defect) = contents.require_whole(expected, None) {
             let pod = names::pod(self.runner.set.name(), ordinal);

@@ -11,10 +11,10 @@ use guardian_core::backup::{INVENTORY, LOAD, VERIFY};
 use guardian_core::exchange::crash_loop::crash_loop;
 use guardian_core::ledger::{Load, State};
 use guardian_core::lifecycle::command::Command;
-use guardian_core::names;
 use guardian_core::policy::Policy;
 use guardian_core::policy::Program;
 use guardian_hook::protocol::{Outcome, RunResult};
+use guardian_objects::names;
 
 use super::restic::{Download, Restic};
 use super::step::unless_stopped;

@@ -3,7 +3,7 @@
 use guardian_core::backup::retention::{self, Keep};
 use guardian_core::backup::steps::{CHECK, RETENTION};
 use guardian_core::backup::stored::{Backup, Hosts};
-use guardian_core::quantity::counted;
+use guardian_objects::quantity::counted;
 
 use super::restic::Restic;
 use super::step::Settings;

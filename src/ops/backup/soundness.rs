@@ -1,7 +1,6 @@
 //! Reads a stored dump before it is loaded, because `load` drops the present data before it has seen the end of its input.
 
 use guardian_core::backup::INVENTORY;
-use guardian_core::backup::built_in::is_built_in;
 use guardian_core::backup::contents::Defect;
 use guardian_core::backup::inventory::Inventory;
 use guardian_core::backup::stored::Backup;
@@ -29,7 +28,7 @@ pub(super) async fn require_sound(
     }
     let Some(contents) = Box::pin(restic.require_whole(backup)).await? else { return Ok(()) };
     // A user's own inventory may call other things a database than the dump does.
-    let is_comparable = policy.newest_task(INVENTORY).is_some_and(|task| is_built_in(&task));
+    let is_comparable = policy.newest_task(INVENTORY).is_some_and(|task| task.is_built_in_backup_task());
     let expected = if is_comparable { inventory } else { &Inventory::default() };
     let Err(defect) = contents.require_whole(expected, scope.database.as_deref()) else { return Ok(()) };
     let advice = match defect {

@@ -6,7 +6,7 @@ use guardian_core::backup::inventory::Inventory;
 use guardian_core::backup::{DUMP, INVENTORY};
 use guardian_core::dump_source::{Choice, Comparison, Source};
 use guardian_core::lifecycle::command::Command;
-use guardian_core::names;
+use guardian_objects::names;
 use tokio::time::sleep;
 
 use super::task;

@@ -2,7 +2,6 @@
 
 use guardian_cluster::mutex::Mutex;
 use guardian_cluster::runner::Order;
-use guardian_core::backup::built_in::with_watched_programs;
 use guardian_core::backup::inventory::Inventory;
 use guardian_core::backup::loading::{BEGUN, UNCHANGED};
 use guardian_core::lifecycle::command::Command;
@@ -26,14 +25,14 @@ pub(super) fn own(policy: &Policy, name: &str) -> Result<Command, Failure> {
     command(policy, name, policy.tasks.get(name).filter(|task| !task.snapshot).map(|task| task.hook.clone()))
 }
 
-/// The task for a restore or a proof, which is the newest version of a built-in one.
+/// The task for a restore or a proof, which is the present built-in one if the policy has an older text.
 pub(super) fn newest(policy: &Policy, name: &str) -> Result<Command, Failure> {
     command(policy, name, policy.newest_task(name))
 }
 
 fn command(policy: &Policy, name: &str, hook: Option<Hook>) -> Result<Command, Failure> {
     let hook = hook.ok_or_else(|| format!("policy {} has no task `{name}`: docs/backups.md says how to add one", policy.name))?;
-    Ok(Command { name: format!("tasks.{name}"), hook: with_watched_programs(name, hook) })
+    Ok(Command { name: format!("tasks.{name}"), hook })
 }
 
 /// Runs a task that only reads, and returns its standard output.

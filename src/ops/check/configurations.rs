@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 
 use guardian_core::finding::Finding;
-use guardian_core::names;
-use guardian_core::names::POLICY_WEBHOOK;
+use guardian_core::known::Namespace;
 use guardian_core::policy::Selector;
-use guardian_objects::{LabelSelector, Object};
+use guardian_objects::names::POLICY_WEBHOOK;
+use guardian_objects::{LabelSelector, Object, names};
 use k8s_openapi::api::admissionregistration::v1::{
     MutatingWebhookConfiguration, RuleWithOperations, ValidatingWebhookConfiguration, WebhookClientConfig,
 };
@@ -19,7 +19,6 @@ use serde::{Deserialize, Serialize};
 use super::result::APPLY;
 use crate::plumbing::cluster::{Cluster, call};
 use crate::plumbing::failure::Failure;
-use guardian_core::known::Namespace;
 
 const SHIPPED: &str = include_str!("../../../manifests/base/webhook-configurations.yaml");
 /// With this annotation, cert-manager writes the caBundle.

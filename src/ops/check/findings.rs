@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use guardian_core::finding::{Finding, Line, NEEDS_REPLICA, RESERVE, Severity, parse_line};
 use guardian_core::image_programs::AFTER_RESTART;
-use guardian_core::names;
-use guardian_core::names::POD_NAME;
 use guardian_core::policy::Policy;
 use guardian_core::role::Claim;
+use guardian_objects::names;
+use guardian_objects::names::POD_NAME;
 
 use crate::plumbing::exec::{ExecError, Obstacle};
 use crate::plumbing::messages::printable;

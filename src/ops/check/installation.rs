@@ -1,15 +1,10 @@
 //! Checks the Deployments, and the endpoints of the webhook's Service.
 
-use guardian_cluster::lease::holder;
 use guardian_core::finding::Finding;
-use guardian_core::names::LEASE;
-use guardian_core::policy::Policy;
-use guardian_core::request::controller_version;
 use k8s_openapi::api::apps::v1::Deployment;
-use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
+use kube::Api;
 use kube::api::ListParams;
-use kube::{Api, ResourceExt as _};
 
 use super::configurations::Configurations;
 use super::result::{APPLY, unread};
@@ -23,6 +18,7 @@ const SERVICE: &str = "guardian-webhook";
 pub(super) async fn check(cluster: &Cluster, installation: &str, configurations: &Configurations) -> Vec<Finding> {
     let mut checks = vec![part(cluster, installation, CERTS, configurations.is_injected()).await];
     checks.extend(running(cluster, installation, configurations).await);
+    checks.extend(version(cluster).await);
     let slices: Api<EndpointSlice> = cluster.api(installation);
     let of_service = ListParams::default().labels(&format!("kubernetes.io/service-name={SERVICE}"));
     let subject = format!("{installation}/{SERVICE}");
@@ -49,16 +45,13 @@ pub(super) async fn running(cluster: &Cluster, installation: &str, configuration
     checks
 }
 
-/// An error for each policy that the leading controller cannot read. Whoever may not read its Lease is told nothing.
-pub(super) async fn too_old_for(cluster: &Cluster, policies: impl IntoIterator<Item = &Policy>) -> Vec<Finding> {
-    let Ok(Some(lease)) = cluster.find::<Lease>(&cluster.installation, LEASE).await else { return Vec::new() };
-    let Some(holder) = holder(&lease).filter(|holder| !holder.is_empty()) else { return Vec::new() };
-    let announcement = lease.annotations().get(controller_version::ANNOTATION).map_or("", String::as_str);
-    let check = |policy: &Policy| {
-        let lacking = controller_version::lacking(policy, holder, announcement)?;
-        Some(Finding::error("version", &policy.name, format!("the controller is too old for {lacking}"), APPLY))
-    };
-    policies.into_iter().filter_map(check).collect()
+/// An error if the leading controller is older than this command.
+pub(super) async fn version(cluster: &Cluster) -> Option<Finding> {
+    let subject = format!("{}/guardian-controller", cluster.installation);
+    let is_older = outage::has_older_controller(cluster).await;
+    is_older.then(|| {
+        Finding::error("version", subject, "the controller is older than this command, and may not read its policies", APPLY)
+    })
 }
 
 /// Checks a Deployment, given the consequence if it is missing. `injected`: whether cert-manager writes the caBundle; `None` if that is not known.

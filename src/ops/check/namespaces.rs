@@ -1,8 +1,9 @@
 //! Checks the enabled namespaces: the controller's permissions, and whether the API server calls the webhook.
 
 use guardian_core::finding::Finding;
-use guardian_core::names::POLICY_WEBHOOK;
+use guardian_core::known::Namespace;
 use guardian_objects::WebhookRefusal;
+use guardian_objects::names::POLICY_WEBHOOK;
 use k8s_openapi::api::rbac::v1::RoleBinding;
 use kube::Api;
 
@@ -12,7 +13,6 @@ use crate::plumbing::cluster::{Cluster, call};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::Progress;
 use crate::plumbing::namespace::{CONTROLLER, is_for};
-use guardian_core::known::Namespace;
 
 pub(super) async fn check(cluster: &Cluster, installation: &str, namespaces: &[Namespace]) -> Vec<Finding> {
     let mut checks = Vec::new();
@@ -78,26 +78,10 @@ async fn approved(cluster: &Cluster, namespaces: &[Namespace]) -> Vec<Finding> {
     let mut checks = Vec::new();
     for Namespace { name: namespace, .. } in namespaces.iter().filter(|namespace| namespace.enabled) {
         let policies = cluster.policies(namespace, Some(&approvals)).await;
-        if let Some(in_force) = policies.as_ref().ok().and_then(|policies| policies.facts.policies.get(namespace)) {
-            let too_new = super::installation::too_old_for(cluster, in_force.values().map(AsRef::as_ref)).await;
-            checks
-                .extend(too_new.into_iter().map(|check| Finding { subject: format!("{namespace}/{}", check.subject), ..check }));
-        }
         checks.push(match policies {
             Err(error) => unread(name, namespace, &error),
             Ok(policies) => match policies.facts.waiting.get(namespace) {
-                None => {
-                    let in_force = policies.facts.policies.get(namespace).into_iter().flatten();
-                    let short: Vec<&str> = in_force.filter(|(_, it)| it.origin.is_some()).map(|(name, _)| name.as_str()).collect();
-                    let older = (!short.is_empty()).then(|| {
-                        format!(
-                            ". Before a downgrade, set `from` in {} to a version that the older guardian has. For a guardian without `from`, \
-                             then apply what `guardian explain --full` prints",
-                            short.join(", ")
-                        )
-                    });
-                    Finding::ok(name, namespace, format!("all are approved{}", older.unwrap_or_default()))
-                }
+                None => Finding::ok(name, namespace, "all are approved"),
                 Some(waiting) => {
                     let names = waiting.keys().map(String::as_str).collect::<Vec<_>>().join(" ");
                     let message = format!("not approved, so not in force as stored: {names}");

@@ -131,7 +131,7 @@ impl Subject<'_> {
         checks.extend(self.services(pods, &roles).await);
         checks.extend(self.preflight(pods).await);
         checks.extend(self.own_commands(pods, &roles).await);
-        checks.extend(super::installation::too_old_for(&self.set.cluster, [self.policy]).await);
+        checks.extend(super::installation::version(&self.set.cluster).await);
         if self.policy.inject.shell.is_some()
             && !self.policy.own_programs().is_empty()
             && pods.iter().any(|pod| exec::tools(pod).is_none())

@@ -1,11 +1,10 @@
 //! Removes reserves, because nothing would end the read-only mode of a database without the controller.
 
 use guardian_core::ledger::{self, Capacity, ReserveState};
-use guardian_core::names;
 use guardian_core::policy::{Policy, Poll};
 use guardian_core::request::emptied::Subject;
 use guardian_core::request::leaving;
-use guardian_objects::{Object, StatefulSet};
+use guardian_objects::{Object, StatefulSet, names};
 
 use crate::ops::check;
 use crate::ops::new::stored;

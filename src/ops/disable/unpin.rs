@@ -3,10 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use guardian_core::names;
 use guardian_core::pinned::{self, Pin, Selector};
 use guardian_core::switching::{Switch, usual_selector};
-use guardian_objects::{Pod, Service, StatefulSet, sends_to};
+use guardian_objects::{Pod, Service, StatefulSet, names, sends_to};
 use serde_json::Value;
 
 use crate::plumbing::cluster::Cluster;

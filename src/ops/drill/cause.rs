@@ -8,8 +8,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use guardian_core::drill::incident::{FRESH_MEGABYTES, Fault, Incident, Target};
-use guardian_core::names;
-use guardian_objects::{Claim, Pod, StatefulSet};
+use guardian_objects::{Claim, Pod, StatefulSet, names};
 use kube::api::{DeleteParams, EvictParams, Patch, PatchParams};
 use serde_json::{Value, json};
 use tokio::sync::oneshot;

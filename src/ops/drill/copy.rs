@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use guardian_core::copy::{self, ClusterInfo, Destination, Plan, Purpose, Request};
-use guardian_core::names::{self, POD_NAME};
 use guardian_core::policy::{Drill, Loss, Policy};
+use guardian_objects::names::{self, POD_NAME};
 use guardian_objects::{Object, Pod, PodSpec, Service, StatefulSet, of_kind};
 use serde_json::json;
 
@@ -370,7 +370,7 @@ mod tests {
     fn a_group_is_drilled_through_its_primary_and_its_replicas_are_prepared_too() {
         let policy = |set: &str| {
             let text = format!(
-                "{{apiVersion: stateful-guardian.io/v1alpha1, kind: GuardianPolicy, from: postgres-basic@2, statefulSets: [{set}], group: {{name: db}}}}"
+                "{{apiVersion: stateful-guardian.io/v1alpha1, kind: GuardianPolicy, from: postgres-basic, statefulSets: [{set}], group: {{name: db}}}}"
             );
             let metadata = json!({"name": set, "labels": {names::POLICY: "true"}});
             json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"policy.yaml": text}})

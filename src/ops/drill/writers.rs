@@ -1,9 +1,8 @@
 //! Chooses the Service through which the clients of a drill write.
 
-use guardian_core::names;
 use guardian_core::policy::Policy;
 use guardian_core::role::USUAL_PRIMARY;
-use guardian_objects::{Service, Texts, named, sends_to};
+use guardian_objects::{Service, Texts, named, names, sends_to};
 
 use super::original::Original;
 use crate::plumbing::failure::Failure;

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use guardian_core::exchange::{self, Server, VolumeChoices};
 use guardian_core::ledger::{Exchange, SideName};
 use guardian_core::policy::Policy;
-use guardian_core::{guard_status, names, recognition};
-use guardian_objects::{ConfigMap, Container, Object, Pod, Service, StatefulSet};
+use guardian_core::{guard_status, recognition};
+use guardian_objects::{ConfigMap, Container, Object, Pod, Service, StatefulSet, names};
 use kube::api::ListParams;
 
 use super::random_id;

@@ -3,17 +3,15 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use guardian_core::backup::built_in::with_watched_programs;
 use guardian_core::backup::inventory::{DIGESTS_VARIABLE, Inventory, PROPERTIES_VARIABLE};
 use guardian_core::backup::loading::{DATABASE_VARIABLE, REPLACE_VARIABLE};
 use guardian_core::backup::{INVENTORY, LOAD};
 use guardian_core::exchange::migration::{FILE_VARIABLE, HIDDEN_VARIABLE, MIGRATION_VARIABLE};
 use guardian_core::exchange::{DiskUsage, Kind, VolumeStep, migration};
 use guardian_core::ledger::{Exchange, SideName};
-use guardian_core::names;
 use guardian_core::policy::{Hook, Policy, Program};
 use guardian_core::recognition::recognise;
-use guardian_objects::{Pod, StatefulSet};
+use guardian_objects::{Pod, StatefulSet, names};
 use tokio::io::{AsyncRead, AsyncWrite};
 
 use crate::ops::exchange::begin::container;
@@ -49,7 +47,7 @@ pub(super) struct Task<'d> {
 /// The newest version of a task, or an error if the policy has none.
 pub(super) fn require_task(policy: &Policy, name: &str) -> Result<Hook, Failure> {
     let missing = || format!("policy {} has no task `{name}`: docs/backups.md says how to add one", policy.name).into();
-    policy.newest_task(name).map(|task| with_watched_programs(name, task)).ok_or_else(missing)
+    policy.newest_task(name).ok_or_else(missing)
 }
 
 impl Database {

@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use guardian_core::exchange::{self, Swap, VolumeFiles, VolumeStep, removal};
 use guardian_core::ledger::{Exchange, SideName};
-use guardian_core::names;
-use guardian_objects::{Claim, named};
+use guardian_objects::{Claim, named, names};
 use kube::api::{DeleteParams, Patch, PatchParams};
 use serde_json::json;
 use tokio::time::timeout;

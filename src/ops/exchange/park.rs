@@ -3,8 +3,7 @@
 
 use guardian_cluster::if_unchanged;
 use guardian_core::exchange::{PodState, placeholder};
-use guardian_core::names;
-use guardian_objects::{Pod, StatefulSet, named};
+use guardian_objects::{Pod, StatefulSet, named, names};
 use kube::api::{DeleteParams, Patch, PatchParams};
 use serde_json::{Value, json};
 

@@ -3,9 +3,8 @@
 use std::time::Duration;
 
 use guardian_core::exchange::{self, Demand, Placement, Surroundings};
-use guardian_core::names;
 use guardian_core::scan::Kind;
-use guardian_objects::{Claim, NamespaceLimits, Object, PersistentVolume, Pod, Refusal, StatefulSet, named};
+use guardian_objects::{Claim, NamespaceLimits, Object, PersistentVolume, Pod, Refusal, StatefulSet, named, names};
 use k8s_openapi::api::authorization::v1::SelfSubjectAccessReview;
 use k8s_openapi::api::core::v1;
 use kube::Api;

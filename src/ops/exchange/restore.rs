@@ -3,8 +3,7 @@
 use guardian_core::copy::{self, FirstPod, Purpose, REPLAY_CONTAINER};
 use guardian_core::exchange::{self, HiddenPod, RestoreRequest, Server, VolumeChoices, VolumeFiles};
 use guardian_core::ledger::{Exchange, Replay, SideName};
-use guardian_core::names;
-use guardian_objects::named;
+use guardian_objects::{named, names};
 use jiff::Timestamp;
 
 use super::worker::Worker;

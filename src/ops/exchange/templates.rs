@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 
 use guardian_core::exchange::{self, Allowance, Server};
+use guardian_core::guard_status;
 use guardian_core::ledger::{Exchange, SideName};
-use guardian_core::pod_template::rename_references;
-use guardian_core::{guard_status, names};
-use guardian_objects::{Claim, ConfigMap, Object, Secret, StatefulSet, named};
+use guardian_objects::pod_template::rename_references;
+use guardian_objects::{Claim, ConfigMap, Object, Secret, StatefulSet, named, names};
 use k8s_openapi::api::core::v1;
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use kube::api::{DeleteParams, ListParams};

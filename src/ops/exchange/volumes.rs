@@ -4,8 +4,7 @@ use futures::future::try_join_all;
 use guardian_core::exchange::crash_loop::runs_steadily;
 use guardian_core::exchange::{DataMount, HiddenPod, Server, SwapPod, VolumeFiles, VolumeStep};
 use guardian_core::ledger::SideName;
-use guardian_core::names;
-use guardian_objects::{Pod, named};
+use guardian_objects::{Pod, named, names};
 
 use super::templates::Templates;
 use super::worker::{self, Worker};

@@ -209,7 +209,7 @@ pub(super) fn require_starting(view: &View, namespace: &str) -> Result<(), Failu
     let first = view.pods.values().next();
     match first.and_then(migration::start_failure) {
         Some(StartFailure::Crashes(why, container)) => {
-            let pod = guardian_core::names::pod(view.set.name(), view.set.first_ordinal());
+            let pod = guardian_objects::names::pod(view.set.name(), view.set.first_ordinal());
             Err(format!("{why}. `kubectl logs -n {namespace} {pod} -c {container}` says why").into())
         }
         _ => Ok(()),

@@ -2,8 +2,7 @@
 
 use guardian_core::backup::steps::{BACKUP, PROOF};
 use guardian_core::backup::{DUMP, rescheduling};
-use guardian_core::names;
-use guardian_objects::Object;
+use guardian_objects::{Object, names};
 use k8s_openapi::api::batch::v1::CronJob;
 use k8s_openapi::api::core::v1::Secret;
 

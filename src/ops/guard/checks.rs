@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use guardian_core::names;
-use guardian_core::quantity::counted;
 use guardian_core::request::first_restart;
+use guardian_objects::names;
+use guardian_objects::quantity::counted;
 
 use super::member::Member;
 use super::restart;

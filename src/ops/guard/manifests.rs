@@ -1,7 +1,6 @@
 //! The objects that enable a namespace from Git.
 
-use guardian_core::{gitops, names};
-use guardian_objects::Object;
+use guardian_objects::{Object, gitops, names};
 use serde_json::json;
 
 use crate::plumbing::failure::Failure;

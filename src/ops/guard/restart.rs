@@ -5,9 +5,8 @@ use std::time::Duration;
 
 use guardian_cluster::revision::REVISION;
 use guardian_core::guard_status;
-use guardian_core::names;
 use guardian_core::request::{first_restart, leaving, trial_pod};
-use guardian_objects::{Pod, StatefulSet};
+use guardian_objects::{Pod, StatefulSet, names};
 use jiff::SignedDuration;
 
 use super::member::Member;

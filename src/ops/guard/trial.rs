@@ -3,10 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use guardian_core::names;
 use guardian_core::policy::Program;
 use guardian_core::request::trial_pod::{self, Outcome};
-use guardian_objects::{Container, Object, Pod, StatefulSet};
+use guardian_objects::{Container, Object, Pod, StatefulSet, names};
 use kube::api::PostParams;
 
 use crate::plumbing::exec::Direct;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use guardian_core::names;
+use guardian_objects::names;
 use serde_json::Value;
 
 use crate::plumbing::manifests;

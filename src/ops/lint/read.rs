@@ -4,9 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use guardian_core::lint::{Rule, rule};
-use guardian_core::names;
 use guardian_core::policy::{self, Policy, PolicyError};
-use guardian_objects::ConfigMap;
+use guardian_objects::{ConfigMap, names};
 
 use super::kustomize::Kustomize;
 use crate::plumbing::manifests::{self, Document, Found, ManifestError, Wrong};

@@ -7,7 +7,7 @@ use std::{env, thread};
 
 use guardian_core::authoring::Source;
 use guardian_core::lint::rule::SCRIPT_SYNTAX;
-use guardian_core::names;
+use guardian_objects::names;
 
 use super::read::{Item, Located};
 use crate::plumbing::messages::printable;

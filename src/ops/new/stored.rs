@@ -1,14 +1,10 @@
 //! What `guardian new` asks the cluster.
 
-use std::collections::BTreeMap;
+use guardian_core::recognition;
+use guardian_objects::{ConfigMap, Deployment, DisruptionBudget, Job, Object, Service, StatefulSet, Typed};
+use kube::api::ListParams;
 
-use guardian_core::stored_sentences::names_newer_key;
-use guardian_core::{names, recognition};
-use guardian_objects::{ConfigMap, Deployment, DisruptionBudget, Job, Object, Service, StatefulSet, Typed, entries};
-use k8s_openapi::api::core::v1;
-use kube::api::{ListParams, ObjectMeta, PostParams};
-
-use crate::plumbing::cluster::{self, Cluster, Namespaced};
+use crate::plumbing::cluster::{Cluster, Namespaced};
 use crate::plumbing::failure::Failure;
 
 /// The objects of a namespace that tell what its StatefulSets do. Secrets are not read.
@@ -40,15 +36,4 @@ async fn readable<K: Typed<Schema: Namespaced>>(cluster: &Cluster, what: &str, n
         }
         Err(error) => Err(error),
     }
-}
-
-/// Whether the webhook rejects the version or the keys of a policy, in a dry run.
-pub(super) async fn is_too_old(cluster: &Cluster, namespace: &str, text: &str) -> bool {
-    let labels = BTreeMap::from([(names::POLICY.to_owned(), "true".to_owned())]);
-    let metadata = ObjectMeta { generate_name: Some("guardian-new-".to_owned()), labels: Some(labels), ..ObjectMeta::default() };
-    let map = v1::ConfigMap { metadata, data: Some(entries([(names::POLICY_KEY, text)])), ..v1::ConfigMap::default() };
-    let api = cluster.api_for::<ConfigMap>(namespace);
-    let post = PostParams { dry_run: true, ..PostParams::default() };
-    let answer = cluster::call("submit the policy as a dry run", api.create(&post, &map)).await;
-    answer.is_err_and(|error| names_newer_key(&error.to_string()))
 }

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use guardian_core::authoring::{Format, Reading};
+use guardian_core::guard_status;
 use guardian_core::lifecycle::command;
 use guardian_core::policy::{Policy, Probe};
-use guardian_core::{guard_status, names};
-use guardian_objects::{Container, Pod};
+use guardian_objects::{Container, Pod, names};
 
 use crate::plumbing::exec::{self, Captured, Direct};
 use crate::plumbing::failure::Failure;

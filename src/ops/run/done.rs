@@ -2,8 +2,8 @@
 
 use guardian_cluster::runner::Order;
 use guardian_core::lifecycle::command::DECLINED;
-use guardian_core::names;
 use guardian_hook::protocol::{EMPTY_COMMAND, Outcome, RunResult};
+use guardian_objects::names;
 
 use crate::plumbing::failure::Failure;
 

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use guardian_core::lifecycle::command::{Command, Refused};
-use guardian_core::names;
 use guardian_core::policy::Program;
 use guardian_core::request::password::{self, Place, STORE_PASSWORD, Secrets, Template};
+use guardian_objects::names;
 use k8s_openapi::api::core::v1::Secret;
 
 use crate::plumbing::exec::{self, Direct};

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use futures::future::join_all;
+use guardian_core::admission;
 use guardian_core::policy::{Policy, Poll};
 use guardian_core::request::first_restart;
 use guardian_core::request::leaving::{self, Dependence};
-use guardian_core::{admission, names};
-use guardian_objects::{CronJob, Object, Pod, Service};
+use guardian_objects::{CronJob, Object, Pod, Service, names};
 
 use crate::ops::backup::schedule;
 use crate::ops::disable::reserves::Reserve;

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use guardian_core::backup::steps::LOG;
+use guardian_core::ledger;
 use guardian_core::request::leaving;
-use guardian_core::{ledger, names};
-use guardian_objects::{ConfigMap, Object};
+use guardian_objects::{ConfigMap, Object, names};
 
 use super::member::Member;
 use crate::ops::backup::postgres;

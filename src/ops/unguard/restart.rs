@@ -1,7 +1,8 @@
 //! Removes the guardian's part from a template, and restarts the pods one at a time.
 
+use guardian_core::admission;
 use guardian_core::request::{first_restart, leaving};
-use guardian_core::{admission, names};
+use guardian_objects::names;
 
 use super::member::Member;
 use crate::ops::disable::eject;

@@ -6,9 +6,8 @@ use guardian_cluster::errors;
 use guardian_cluster::exec::marked::End;
 use guardian_cluster::exec::{Process, Usage};
 use guardian_cluster::runner::{Exec as _, Order, PodExec};
-use guardian_core::names;
 use guardian_hook::protocol::{MAX_TIMEOUT_MS, Outcome, PROTOCOL, Request, RunResult};
-use guardian_objects::Pod;
+use guardian_objects::{Pod, names};
 
 use super::result::{Captured, ExecError, Obstacle, captured, failed, hindered, not_started};
 use super::{Direct, read_bytes, read_text};

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use guardian_core::names;
 use guardian_core::policy::{self, Invalid, Policy};
-use guardian_objects::{ConfigMap, Object, StatefulSet};
+use guardian_objects::{ConfigMap, Object, StatefulSet, names};
 use serde_json::Value;
 
 use super::{Document, stored};

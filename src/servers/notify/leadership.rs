@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use guardian_core::names::LEASE;
+use guardian_objects::names::LEASE;
 use jiff::SignedDuration;
 use k8s_openapi::api::coordination::v1::Lease;
 use tokio::sync::watch;

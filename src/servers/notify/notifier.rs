@@ -62,6 +62,8 @@ pub(crate) fn failing_metric(registry: &Registry) -> prometheus::Result<IntGauge
 }
 
 /// Runs for ever. `secret` is the folder in which the Secret is mounted.
+///
+/// Until the Secret exists, this sends no request and keeps no cache. If it is deleted later, the delivery is reported as failing.
 pub(crate) async fn run(cluster: Cluster, identity: String, secret: PathBuf, failing: IntGauge) {
     let notifier = Notifier {
         cluster,
@@ -70,6 +72,9 @@ pub(crate) async fn run(cluster: Cluster, identity: String, secret: PathBuf, fai
         last_good_round: Mutex::default(),
         failing,
     };
+    while !notifier.receiver.is_mounted() {
+        sleep(LOOK_EVERY).await;
+    }
     tokio::join!(notifier.leadership.follow(&notifier.cluster), notifier.take_turns(), notifier.answer_tests(), notifier.beat());
 }
 

@@ -46,6 +46,13 @@ impl From<String> for Refusal {
 }
 
 impl Receiver {
+    /// Whether the Secret exists, and has any key. A misspelt key must lead to an error, and not to silence.
+    pub(super) fn is_mounted(&self) -> bool {
+        let mut entries = std::fs::read_dir(&self.secret).into_iter().flatten().flatten();
+        // The kubelet keeps its own entries, such as `..data`, also in the volume of a missing Secret.
+        entries.any(|entry| !entry.file_name().as_encoded_bytes().starts_with(b".."))
+    }
+
     pub(super) fn has(&self, key: &str) -> bool {
         self.read(key).is_some()
     }

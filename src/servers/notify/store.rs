@@ -17,7 +17,8 @@ const OUTBOX: &str = "stateful-guardian.io/outbox";
 const TEST_REQUEST: &str = "stateful-guardian.io/test-request";
 /// That word, followed by the error if there was one.
 const TEST_RESULT: &str = "stateful-guardian.io/test-result";
-const TEST: Wait = Wait::within(Duration::from_secs(90));
+/// The kubelet takes up to 90 s to bring a new Secret into a running pod.
+const TEST: Wait = Wait::within(Duration::from_secs(150));
 /// A command and the controller may write at the same moment.
 const ATTEMPTS: u32 = 3;
 
@@ -87,8 +88,8 @@ pub(crate) async fn request_test(cluster: &Cluster) -> Result<(), Failure> {
         let store = Store::open(cluster).await?;
         Ok(store.test_result(&request).map_or(Found::Pending(String::new()), |error| Found::Done(error.to_owned())))
     };
-    let silent = "no controller has answered. Turn notifications on with `guardian install --notify-secret NAME` or the chart's \
-                  `notifications.secret`, and see with `guardian check` whether a controller leads";
+    let silent = "no controller has answered. Create the Secret `notify` with the key `url` in the guardian's namespace, and see with \
+                  `guardian check` whether a controller leads";
     let error = TEST.poll(|_| (), look).await?.or_fail(|_| silent.to_owned())?;
     if error.is_empty() { Ok(()) } else { Err(error.into()) }
 }

@@ -1,6 +1,6 @@
 //! The commands that write somebody's decision to the ledger, which the controller writes too.
 
-use guardian_core::names;
+use guardian_objects::names;
 use guardian_test_json::at;
 use guardian_testing::Fault;
 use guardian_testing::sim::Resource;

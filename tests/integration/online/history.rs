@@ -1,6 +1,6 @@
 //! `guardian history` and `guardian adopt`.
 
-use guardian_core::names;
+use guardian_objects::names;
 use guardian_testing::sim::Resource;
 use serde_json::{Value, json};
 
@@ -255,7 +255,7 @@ fn history_and_status_tell_a_restart_of_the_whole_cluster_in_the_same_words() {
     let start = json!({"podUid": "u", "containerId": "c", "container": "c", "restarts": 0, "created": "2026-11-21T12:00:00Z"});
     night["answered"] = json!({"0": start, "1": start});
     // The sentence of the controller has the reason for each pod.
-    let outage = ["rehearse", "-f", "examples/galera", "--scenario", "total-outage", "--fail", "position", "-o", "json"];
+    let outage = ["simulate", "-f", "examples/galera", "--scenario", "total-outage", "--fail", "position", "-o", "json"];
     let rehearsed: Value = serde_json::from_str(&command::guardian(&outage, "").stdout).expect("JSON");
     let why = rehearsed["holds"][0]["message"].as_str().expect("a hold").replace("galera-", "db-");
     night["holds"] = json!([{"scenario": "restart", "reason": "ClusterRestart", "why": why, "since": "2026-11-21T12:05:00Z"}]);

@@ -1,6 +1,6 @@
 //! No way out is silent, and the commands meet the habits of their users.
 
-use guardian_core::names;
+use guardian_objects::names;
 use serde_json::json;
 
 use super::World;

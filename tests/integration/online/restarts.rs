@@ -1,6 +1,6 @@
 //! What `guardian guard` and `guardian disable` do about restarts that lose data, and about one that was interrupted.
 
-use guardian_core::names;
+use guardian_objects::names;
 use guardian_testing::Fault;
 use guardian_testing::sim::Resource;
 use serde_json::{Value, json};

@@ -3,8 +3,8 @@
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::process::Stdio;
 
-use guardian_core::names;
 use guardian_hook::protocol::{Program, RunResult, Streamed};
+use guardian_objects::names;
 use guardian_testing::sim::Resource;
 use guardian_testing::{Curtain, Fault, Scene};
 use serde_json::{Value, json};

@@ -1,6 +1,6 @@
 //! What `guardian status` says about StatefulSets with problems.
 
-use guardian_core::names;
+use guardian_objects::names;
 use guardian_test_json::at_mut;
 use guardian_testing::sim::Resource;
 use serde_json::{Value, json};
@@ -113,9 +113,9 @@ fn a_loss_of_data_and_a_failed_restore_are_shown_until_a_person_accepts_them() {
         assert_eq!(world.guardian(&["backup", "unschedule", "db"]).code, Some(0));
         let (_, problems) = shown(&world);
         assert!(problems.contains(remedy) && problems.contains("`guardian data accept -n shop db`"), "{problems}");
-        assert!(world.guardian(&["backup", "accept", "db"]).stdout.contains("is accepted. It was in doubt"));
+        assert!(world.guardian(&["data", "accept", "db"]).stdout.contains("is accepted. It was in doubt"));
         assert_eq!(shown(&world).1, "[]");
-        assert!(world.guardian(&["backup", "accept", "db"]).stdout.contains("is not in doubt"));
+        assert!(world.guardian(&["data", "accept", "db"]).stdout.contains("is not in doubt"));
     }
 }
 

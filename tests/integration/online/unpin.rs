@@ -1,6 +1,6 @@
 //! `guardian disable` with a Service that the guardian has moved from the first pod to the primary.
 
-use guardian_core::names;
+use guardian_objects::names;
 use guardian_testing::sim::Resource;
 use serde_json::{Value, json};
 

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use guardian_core::lifecycle;
 use guardian_core::pinned::Pin;
 use guardian_core::policy::Selector;
 use guardian_core::switching::{Switch, usual_selector};
-use guardian_core::{lifecycle, names, quantity};
+use guardian_objects::{names, quantity};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{Namespace as CoreNamespace, Node as CoreNode, Service as CoreService};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget as CoreBudget;

@@ -1,6 +1,7 @@
 //! PersistentVolumeClaims and their StorageClasses.
 
-use guardian_core::{capacity, lifecycle, names, quantity, succession};
+use guardian_core::{capacity, lifecycle, succession};
+use guardian_objects::{names, quantity};
 use k8s_openapi::api::core::v1::PersistentVolumeClaim as CoreClaim;
 use k8s_openapi::api::storage::v1::StorageClass as CoreClass;
 use kube::api::ObjectMeta;

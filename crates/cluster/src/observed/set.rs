@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::Arc;
 
-use guardian_core::gitops::GitOps;
 use guardian_core::lifecycle;
-use guardian_core::names;
 use guardian_core::recognition::Footprint;
 use guardian_core::stop::Owner;
+use guardian_objects::gitops::GitOps;
+use guardian_objects::names;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::apps::v1::StatefulSet as CoreStatefulSet;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;

@@ -1,8 +1,8 @@
 //! Pods that start, and whose `init` waits for what only the controller knows.
 
 use guardian_core::lifecycle::Container;
-use guardian_core::names;
 use guardian_hook::protocol::{FOREVER, GATE};
+use guardian_objects::names;
 use serde::Deserialize;
 
 use super::Pod;

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use guardian_cluster::run_hook::identity;
 use guardian_core::lifecycle::{Observed, Pod, members};
-use guardian_core::names;
 use guardian_core::policy::{Collect, Condition, Policy, Probe, Program, Rule};
 use guardian_hook::protocol::MEMBERS;
+use guardian_objects::names;
 
 use crate::collect::{Container, ContainerQueries, Query, address};
 

@@ -2,9 +2,8 @@
 
 use guardian_cluster::{ApiError, call, if_unchanged};
 use guardian_core::lifecycle::{Budget, BudgetChange, Limit, Observed, budget_name};
-use guardian_core::names;
 use guardian_core::policy::Requirement;
-use guardian_objects::LabelSelector;
+use guardian_objects::{LabelSelector, names};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::api::{Patch, PatchParams, PostParams};
 use kube::{Api, Client};

@@ -2,7 +2,7 @@
 
 use guardian_cluster::{ApiError, call, if_unchanged};
 use guardian_core::lifecycle::HandOver;
-use guardian_core::names;
+use guardian_objects::names;
 use k8s_openapi::api::coordination::v1::Lease;
 use kube::api::PostParams;
 use kube::{Api, ResourceExt as _};

@@ -3,8 +3,8 @@
 use guardian_cluster::managers;
 use guardian_cluster::{ApiError, call};
 use guardian_core::lifecycle::{Observed, Repin, Reselect, Service as ObservedService, SwitchChange};
-use guardian_core::names;
 use guardian_core::pinned::{self, Selector};
+use guardian_objects::names;
 use k8s_openapi::api::core::v1::Service;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::api::{ListParams, Patch, PatchParams};

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use guardian_cluster::marks;
 use guardian_cluster::{ApiError, call};
 use guardian_core::lifecycle::{Disk, Observed, Volume};
-use guardian_core::quantity;
+use guardian_objects::quantity;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;

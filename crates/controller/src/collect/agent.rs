@@ -8,12 +8,12 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use guardian_cluster::runner::{Exec, ExecError, OnAnswer, Queries};
-use guardian_core::names;
 use guardian_core::policy::{Program, digest};
 use guardian_hook::protocol::{
     AGENDA, AGENT_PORT, Agenda, Collect, Collected, Family, MAX_ANSWER, MAX_PUT, PROTOCOL, PUT_CONTENT, Probe, Repeated,
     RunResult, Working,
 };
+use guardian_objects::names;
 use tokio::time::sleep;
 
 use super::query::{ContainerQueries, Query};

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use guardian_cluster::observed::StatefulSet;
 use guardian_cluster::set_key::SetKey;
-use guardian_core::names;
 use guardian_core::succession::{Claim, Surroundings};
+use guardian_objects::names;
 use kube::ResourceExt as _;
 use kube::api::ObjectMeta;
 

@@ -12,7 +12,7 @@ use super::shape;
 use super::stateful_set::StatefulSet;
 use super::template::{is_named, items};
 use super::tree::View;
-use crate::policy::{Engine, OnFailure, Policy};
+use crate::policy::{OnFailure, Policy};
 use crate::recognition::MissingPrograms;
 
 /// Why the pods of this StatefulSet would not start with the policy, and what to do.
@@ -49,11 +49,10 @@ struct BlockingInit<'p> {
 
 impl<'p> BlockingInit<'p> {
     fn of(policy: &'p Policy) -> Option<Self> {
-        let origin = policy.origin.as_ref()?;
-        let engine = Engine::find(origin.engine).filter(|engine| !engine.is_basic())?;
+        policy.engine().filter(|engine| !engine.is_basic())?;
         let hook = policy.hooks.init.as_ref().filter(|hook| hook.on_failure == OnFailure::Block)?;
-        let Program::Script { name, text } = &hook.program else { return None };
-        let is_built_in = engine.has_script(origin.version, name) && !origin.replaced.contains(name);
+        let Program::Script { text, .. } = &hook.program else { return None };
+        let is_built_in = !policy.is_own(&hook.program);
         let container = hook.container.as_deref().or(policy.container.as_deref());
         is_built_in.then_some(Self { policy, script: text, container })
     }

@@ -4,7 +4,8 @@
 
 mod templates;
 
-use guardian_objects::{self as objects, Container, PodTemplate};
+use guardian_objects::gitops::Advice;
+use guardian_objects::{self as objects, Container, PodTemplate, names};
 use jiff::Timestamp;
 use templates::{Concern, Evidence, Templates};
 
@@ -14,10 +15,9 @@ use super::review::{Review, Verb};
 use super::stateful_set::StatefulSet;
 use crate::backup::LOAD;
 use crate::backup::steps::BACKUP;
-use crate::gitops::Advice;
+use crate::exchange;
 use crate::ledger::{SideName, State};
 use crate::policy::{Labels, Policy};
-use crate::{exchange, names};
 
 /// What a request does to the data.
 pub(super) enum DataChange {

@@ -5,6 +5,8 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
+use guardian_objects::names;
+
 use super::edit::{Edit, EditAction, Edits};
 use super::json::Json;
 use super::record::record;
@@ -12,7 +14,6 @@ use super::review::{Review, Verb};
 use super::strip::strip;
 use super::tree::View;
 use super::{shape, verdict};
-use crate::names;
 
 /// The most edits in one line of the audit trail.
 const MOST_EDITS: usize = 20;

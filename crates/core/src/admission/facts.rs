@@ -4,13 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
-use guardian_objects::PodTemplate;
+use guardian_objects::{PodTemplate, names};
 use jiff::{SignedDuration, Timestamp};
 
 use super::limits::Limits;
 use super::verdict::{Question, Reason, Verdict};
 use crate::ledger::{self, State};
-use crate::names;
 use crate::policy::{ByNamespace, Labels, Policy};
 use crate::succession::Surroundings;
 
@@ -64,6 +63,8 @@ pub struct ClusterFacts {
     pub surroundings: Option<Surroundings>,
     /// The StatefulSets whose ledgers protect the request's namespace, if they were looked up.
     pub protecting: Option<Vec<String>>,
+    /// The StatefulSets of the request's namespace whose backups 0.4.0 or an earlier release has scheduled, if they were looked up.
+    pub sets_with_old_cron_jobs: Option<BTreeMap<String, StoredObject>>,
 }
 
 /// What is known about an object that the request does not contain.

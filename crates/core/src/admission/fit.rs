@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use guardian_objects::{self as objects, Container};
+use guardian_objects::{self as objects, Container, names};
 use serde_json::{Value, json};
 
 use super::facts::StoredObject;
@@ -17,9 +17,9 @@ use super::template::items;
 use super::tree::View;
 use super::verdict::{Reason, Verdict};
 use super::{blocked_start, shape};
+use crate::checks;
 use crate::policy::{Logic, Policy, Quorum};
 use crate::recognition::{self, Database};
-use crate::{checks, names};
 
 /// `kubectl` prints each warning on a line, and `guardian lint` has the rest.
 const MOST_ERRORS: usize = 3;
@@ -38,7 +38,7 @@ impl<'a> Mismatch<'a> {
     }
 
     fn of_database(policy: &'a Policy, set: StatefulSet<'a>) -> Option<Self> {
-        let (engine, _) = policy.engine()?;
+        let engine = policy.engine()?.name;
         let wanted = Database::of_engine(engine)?;
         let mut images = items(View::Original(set.template()?), "containers").filter_map(|it| it.get("image")?.as_str());
         let may_be_sentinel =
@@ -74,10 +74,10 @@ impl<'a> Mismatch<'a> {
 
 /// Whether a built-in policy was kept out of a stored StatefulSet because of a [`Mismatch`]. Its guards do not apply either.
 pub(super) fn is_kept_out(policy: &Policy, stored: &StoredObject) -> bool {
-    let (Some((engine, _)), Some(containers)) = (policy.engine(), &stored.unguarded_containers) else { return false };
+    let (Some(engine), Some(containers)) = (policy.engine(), &stored.unguarded_containers) else { return false };
     let containers: Vec<Container> = serde_json::from_str(containers).unwrap_or_default();
     let set = objects::StatefulSet::from_json(json!({"spec": {"template": {"spec": {"containers": containers}}}}));
-    blocked_start::of_containers(policy, &containers).is_some() || recognition::another_database(engine, &set).is_some()
+    blocked_start::of_containers(policy, &containers).is_some() || recognition::another_database(engine.name, &set).is_some()
 }
 
 fn refused(mut verdict: Verdict, warning: String) -> Verdict {
@@ -102,7 +102,7 @@ pub(super) fn with_lint_errors(mut verdict: Verdict, policy: Option<&Policy>, se
 
 /// Whether the policy has a part for which lint can find an error in the StatefulSet.
 fn depends_on_the_set(policy: &Policy) -> bool {
-    policy.origin.is_some()
+    policy.unadapted_origin().is_some()
         || policy.hooks.failover.is_some()
         || policy.hooks.bootstrap.is_some() && policy.ready_after.is_some()
         || matches!(policy.protect.quorum, Some(Quorum::Number(_)))

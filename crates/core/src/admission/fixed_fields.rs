@@ -1,14 +1,14 @@
 //! Names the field of a StatefulSet that a request may not change, with the remedy. The API server refuses the request after the
 //! webhook has answered, and before Kubernetes 1.37 its message does not name the field.
 
+use guardian_objects::quantity::{parse_bytes, size};
+use guardian_objects::retention::{WHEN_DELETED, deletes_claims};
 use guardian_objects::{Claim, StatefulSet};
 use serde_json::Value;
 
 use super::json::Json;
 use super::review::Review;
 use super::verdict::Verdict;
-use crate::quantity::{parse_bytes, size};
-use crate::retention::{WHEN_DELETED, deletes_claims};
 
 const TEMPLATES: &str = "volumeClaimTemplates";
 const RECREATE: &str =

@@ -5,6 +5,9 @@
 
 use std::collections::BTreeMap;
 
+use guardian_objects::gitops::Advice;
+use guardian_objects::names;
+use guardian_objects::retention::{self, WHEN_DELETED, deletes_claims};
 use jiff::Timestamp;
 
 use super::data_change::{self, DataChange};
@@ -14,11 +17,8 @@ use super::review::{Review, Verb};
 use super::shape::ShapeError;
 use super::verdict::{Decision, Question, Reason, Verdict};
 use super::{blocked_start, fit, protection, recreation};
-use crate::gitops::Advice;
-use crate::names;
 use crate::policy::opt_out::is_out;
 use crate::policy::{Deletion, Labels, Policy};
-use crate::retention::{self, WHEN_DELETED, deletes_claims};
 
 /// These users delete what another deletion left behind, which was decided before. If the flag
 /// `--use-service-account-credentials` of the controller manager is off, all of its controllers use its own name.

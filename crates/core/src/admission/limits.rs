@@ -2,11 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use guardian_objects::{LimitRange, Object, ResourceQuota, ScopeRule};
+use guardian_objects::{LimitRange, Object, ResourceQuota, ScopeRule, quantity};
 use serde::Deserialize;
 
 use crate::policy::Resource;
-use crate::quantity;
 
 /// The LimitRanges and ResourceQuotas of a namespace.
 #[derive(Clone, Debug, Default, PartialEq)]

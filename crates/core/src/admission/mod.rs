@@ -50,6 +50,7 @@ mod record;
 mod recreation;
 mod review;
 mod rewrite;
+mod schedules;
 mod serving;
 mod shape;
 mod stateful_set;

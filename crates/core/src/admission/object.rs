@@ -2,9 +2,10 @@
 
 use std::borrow::Cow;
 
+use guardian_objects::gitops::GitOps;
+
 use super::json::Json;
 use super::shape::{self, Field, Shape, ShapeError, TEXTS, optional};
-use crate::gitops::GitOps;
 use crate::policy::Labels;
 
 /// What is read of the metadata of every object.

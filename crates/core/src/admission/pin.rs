@@ -3,6 +3,7 @@
 //! [`strip`] removes the guardian's part with the help of the template's [`InjectionRecord`]; comparing two stripped templates shows whether the *user*
 //! changed anything.
 
+use guardian_objects::names;
 use serde_json::Value;
 
 use super::editor::PatchBuilder;
@@ -17,7 +18,6 @@ use super::strip::{drop_empties, strip};
 use super::template::{has_ours, is_named, is_our_init, items};
 use super::tree::{Tree, View, put};
 use super::verdict::{Reason, Verdict};
-use crate::names;
 use crate::policy::Policy;
 
 /// JSON pointer to the template in a StatefulSet.

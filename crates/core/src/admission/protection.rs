@@ -2,11 +2,12 @@
 //!
 //! A prune deletes the policy together with what it protects, so the ledgers remember the protection. Whatever is unknown allows the deletion.
 
+use guardian_objects::names;
+
 use super::facts::ClusterFacts;
 use super::object::Object;
 use super::review::Review;
 use super::verdict::{Question, Reason, Verdict};
-use crate::names;
 use crate::policy::Labels;
 
 /// Decides whether a namespace may be deleted.

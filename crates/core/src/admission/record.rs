@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use guardian_objects::names;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -11,7 +12,6 @@ use super::json::Json;
 use super::shape;
 use super::template::{container, is_named, is_our_handler, is_our_init, is_our_probe, items, list, owns_volume};
 use super::tree::{self, Tree, View, push_escaped};
-use crate::names;
 
 /// A field of the pod's `spec`, and the API server's default for it.
 pub(super) const GRACE: &str = "terminationGracePeriodSeconds";

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use guardian_objects::names;
+
 use super::facts::{ClusterFacts, Settings};
 use super::json::{Document, Json};
 use super::pin::{self, Before};
@@ -12,7 +14,7 @@ use super::template::items;
 use super::tree::View;
 use super::verdict::{Decision, Question, Reason, Verdict};
 use super::{delay, fit, plan, record};
-use crate::names;
+use crate::policy::Outdated;
 use crate::policy::opt_out::{self, is_out};
 use crate::policy::{Collect, Labels, Policy};
 
@@ -238,7 +240,7 @@ fn guard<'s>(review: &Review<'_>, set: &StatefulSet<'_>, facts: &'s ClusterFacts
         ("a label of the pod template", &set.pod_labels()),
     ];
     let out = opt_out::in_vain(&annotations, elsewhere);
-    let warnings = others.into_iter().chain(edited).chain(out).chain(policy.harm());
+    let warnings = others.into_iter().chain(edited).chain(out).chain(policy.outdated().into_iter().flat_map(Outdated::sentences));
     Guard { policy: Some(policy), waiting, warnings: warnings.collect() }
 }
 

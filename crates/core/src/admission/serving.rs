@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use guardian_objects::names;
 use jiff::Timestamp;
 use serde_json::json;
 
@@ -15,7 +16,6 @@ use super::patch::Patch;
 use super::review::Review;
 use super::tree::View;
 use super::verdict::{Question, Reason, Verdict};
-use crate::names;
 use crate::pinned::{Pin, Selector};
 use crate::policy::{Labels as _, Traffic};
 use crate::switching::{Switch, usual_selector};

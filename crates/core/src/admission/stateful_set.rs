@@ -3,13 +3,13 @@
 use std::borrow::Cow;
 use std::ops::Deref;
 
+use guardian_objects::names;
 use serde_json::Value;
 
 use super::facts::StoredObject;
 use super::json::Json;
 use super::object::{METADATA, Object};
 use super::shape::{Shape, ShapeError, optional};
-use crate::names;
 use crate::policy::Labels;
 
 /// A StatefulSet, or its Scale, which has the same fields.

@@ -1,5 +1,6 @@
 //! The user's part of a template. Comparing those of two templates shows whether the *user* changed anything.
 
+use guardian_objects::names;
 use serde_json::Value;
 
 use super::editor::PatchBuilder;
@@ -9,7 +10,6 @@ use super::template::{
     owns_volume,
 };
 use super::tree::{Tree, View};
-use crate::names;
 
 /// The user's part of a template: without everything that is the guardian's by name, and with the previous values of the fields
 /// that it wrote. A value that differs from what was written is the user's. Empty lists and maps are dropped, see [`drop_empties`].

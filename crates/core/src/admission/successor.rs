@@ -1,11 +1,10 @@
 //! Denies a new StatefulSet that would start empty beside the PVCs of its predecessor, and warns while that still exists.
 
-use guardian_objects::StatefulSet;
+use guardian_objects::{StatefulSet, names};
 
 use super::facts::ClusterFacts;
 use super::review::Review;
 use super::verdict::{Question, Reason, Verdict};
-use crate::names;
 use crate::recognition::Footprint;
 use crate::succession::{Predecessor, predecessors};
 

@@ -3,10 +3,10 @@
 use std::borrow::Cow;
 use std::time::Duration;
 
+use guardian_objects::names;
 use serde_json::{Value, json};
 
 use super::tree::{Tree, View};
-use crate::names;
 use crate::policy::{READY_WITHIN, duration};
 
 /// What the startup probe may take beyond its wait, to start and to end. The runner itself needs only milliseconds.

@@ -3,12 +3,13 @@
 //! What counts is who sends this request, not what the object says about approvals. Setting the annotation [`names::APPROVE`] to a
 //! new value has the same effect as writing the policy again.
 
+use guardian_objects::names;
+
 use super::facts::ClusterFacts;
 use super::review::{ConfigMap, Review};
 use super::verdict::{Question, Reason, Verdict};
-use super::volumes;
-use crate::names;
-use crate::policy::{self, Approval, Policy};
+use super::{schedules, volumes};
+use crate::policy::{self, Approval, Outdated, Policy};
 
 /// Decides whether this ConfigMap may be stored.
 pub(super) fn policy(review: &Review<'_>, map: &ConfigMap, facts: &ClusterFacts) -> Verdict {
@@ -23,10 +24,13 @@ pub(super) fn policy(review: &Review<'_>, map: &ConfigMap, facts: &ClusterFacts)
         Err(invalid) => return Verdict::deny(Reason::InvalidPolicy, 422, invalid.to_string()),
     };
     let mut verdict = Verdict::untouched(Reason::ValidPolicy);
-    if old.is_none_or(|old| is_to_be_approved(&old, map)) {
-        verdict = author_may_not(review, map, facts).unwrap_or_else(|| approved(review, &policy));
+    if old.as_ref().is_none_or(|old| is_to_be_approved(old, map)) {
+        verdict = author_may_not(review, map, facts)
+            .or_else(|| schedules::denial(&policy, &review.namespace, map, old.as_ref(), facts))
+            .unwrap_or_else(|| approved(review, &policy));
     }
-    verdict.warnings.extend(policy.warnings().chain(policy.harm()).chain(shadowing(&policy, &review.namespace, facts)));
+    let outdated = policy.outdated().into_iter().flat_map(Outdated::sentences);
+    verdict.warnings.extend(policy.warnings().chain(outdated).chain(shadowing(&policy, &review.namespace, facts)));
     verdict.warnings.extend(volumes::warn_of_jumps(&policy, &review.namespace, facts));
     verdict.policy = Some((policy.name, policy.revision));
     verdict

@@ -114,6 +114,8 @@ pub enum Question {
     Surroundings,
     /// Which ledgers protect the request's namespace from deletion?
     Protection,
+    /// Which StatefulSets of the namespace have CronJobs for backups that 0.4.0 or an earlier release has written?
+    OldCronJobs,
     /// Is the guardian's controller there?
     Controller,
     /// May the user run commands in the pods of the request's namespace?
@@ -171,10 +173,12 @@ pub enum Reason {
     InvalidPolicy,
     /// A policy by a user who may not run commands in the pods of its namespace.
     NotApproved,
-    /// A policy by a user whose permission could not be checked in time.
+    /// A policy that could not be checked in time, such as for its author's permission.
     NotAnswered,
     /// A policy whose approval could not be recorded.
     NotRecorded,
+    /// A policy that the CronJobs of a StatefulSet's backups could not read.
+    BackupsCannotRead,
     /// The policy that would guard the StatefulSet is not approved; the StatefulSet is allowed unchanged.
     AwaitsApproval,
     /// The policy that was written into the StatefulSet cannot be read; what was written stays.

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use guardian_objects::names;
+use guardian_objects::quantity::{parse_bytes, size};
 use jiff::Timestamp;
 
 use super::facts::ClusterFacts;
@@ -10,9 +12,7 @@ use super::patch::Patch;
 use super::review::Review;
 use super::tree::View;
 use super::verdict::{Question, Reason, Verdict};
-use crate::names;
 use crate::policy::Policy;
-use crate::quantity::{parse_bytes, size};
 
 /// The storage request of a PVC, in bytes.
 fn request(claim: Json<'_>) -> Option<u64> {

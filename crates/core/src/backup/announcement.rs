@@ -12,6 +12,7 @@ use serde_json::json;
 
 use super::steps::{self, BACKUP, BASE, LOG, MERGE, PROOF, REPLAY};
 use crate::ledger::State;
+use crate::version;
 
 /// The label of the ConfigMap, with the value `true`.
 pub const LABEL: &str = "stateful-guardian.io/backup-schedule";
@@ -60,6 +61,12 @@ impl Announcement {
         })
     }
 
+    /// Whether 0.4.0 or an earlier release has written the CronJobs.
+    #[must_use]
+    pub fn is_of_0_4(&self) -> bool {
+        self.generation < version::number("0.5.0")
+    }
+
     /// The ConfigMap.
     #[must_use]
     pub fn manifest(&self, namespace: &str, set: &str) -> Object {
@@ -75,7 +82,7 @@ impl Announcement {
     /// A short form for the ledger. Each announcement is applied once, so that a CronJob whose flags were edited has the last word.
     #[must_use]
     pub fn digest(&self) -> String {
-        crate::sha256::digits([json!(self).to_string()], 8)
+        guardian_objects::sha256::digits([json!(self).to_string()], 8)
     }
 
     /// Makes the ledger expect these steps, and no others.

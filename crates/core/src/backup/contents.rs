@@ -10,11 +10,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::BufRead as _;
 
 use super::inventory::{Inventory, some_of};
+use crate::policy::tasks::DUMP_HEADER as HEADER;
 use archive::Prelude;
 use sql::{Mysql, Postgres};
 
-/// The first line of a built-in dump begins with this text.
-pub(super) const HEADER: &str = "-- stateful-guardian dump 1";
 /// Only so many bytes of a line are read. That is enough for every name.
 const LINE_START: usize = 512;
 /// The tables of a dump are not compared if it has more than this number, which bounds the memory.

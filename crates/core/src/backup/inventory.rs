@@ -18,11 +18,11 @@ mod survey;
 use std::collections::BTreeMap;
 use std::fmt::{self, Display, Formatter};
 
+use guardian_objects::quantity::counted;
 pub use shortfall::Shortfall;
 pub use survey::Survey;
 
 use super::stored::tag_value;
-use crate::quantity::counted;
 
 /// The variable that asks the task for properties, too. They are not stored.
 pub const PROPERTIES_VARIABLE: &str = "GUARDIAN_PROPERTIES";

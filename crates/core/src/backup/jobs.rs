@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use guardian_objects::{LimitRange, NetworkPolicy, Texts, entries, metadata};
+use guardian_objects::{LimitRange, NetworkPolicy, Texts, entries, metadata, names, quantity, sha256};
 use k8s_openapi::api::batch::v1::{CronJob, CronJobSpec, Job, JobSpec, JobTemplateSpec};
 use k8s_openapi::api::core::v1::{
     Capabilities, Container, EmptyDirVolumeSource, EnvFromSource, EnvVar, PodSpec, PodTemplateSpec, ResourceRequirements,
@@ -12,8 +12,8 @@ use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde_json::json;
 
+use crate::network;
 use crate::policy::Resource;
-use crate::{names, network, quantity, sha256};
 
 /// The user of the guardian's image.
 const USER: i64 = 65532;
@@ -107,7 +107,7 @@ pub struct Worker {
     pub limits: Limits,
     /// The arguments of `guardian`.
     pub arguments: Vec<String>,
-    /// Variables that turn something on beside restic. An earlier guardian ignores them, while it would refuse an unknown flag.
+    /// Variables that turn something on beside restic.
     pub switches: &'static [&'static str],
     /// If the pod needs a NetworkPolicy: the further ports that it allows.
     pub egress_ports: Option<Vec<u16>>,

@@ -52,7 +52,7 @@ use crate::recognition::Database;
 /// # Errors
 /// With the name of the policy.
 pub fn require_postgres(policy: &Policy) -> Result<(), String> {
-    let database = policy.engine().and_then(|(name, _)| Database::of_engine(name));
+    let database = policy.engine().and_then(|engine| Database::of_engine(engine.name));
     let why = || format!("point-in-time recovery needs a built-in policy for PostgreSQL, and {} is none", policy.name);
     database.filter(|database| database.has(Logic::Postgres)).map(drop).ok_or_else(why)
 }

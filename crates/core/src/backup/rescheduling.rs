@@ -2,12 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use guardian_objects::{Container, CronJob, EnvSource, Object, of_kind};
+use guardian_objects::gitops::GitOps;
+use guardian_objects::{Container, CronJob, EnvSource, Object, names, of_kind};
 use serde_json::Value;
 
 use super::jobs::{EPHEMERAL_STORAGE, WEEKLY};
-use crate::gitops::GitOps;
-use crate::names;
 
 /// The flag of a proof that an earlier guardian must not run, because its copy would get the folders of the original.
 pub const OWN_FOLDERS: &str = "--own-folders";

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use guardian_objects::{Object, metadata};
+use guardian_objects::names::copies::{looking_pod, restored_claim};
+use guardian_objects::{Object, metadata, names};
 use k8s_openapi::api::core::v1::ServiceAccount;
 use k8s_openapi::api::rbac::v1::{PolicyRule, Role, RoleBinding, RoleRef, Subject};
 use serde_json::json;
 
 use super::postgres::rescue;
-use crate::names::copies::{looking_pod, restored_claim};
-use crate::{ledger, names};
+use crate::ledger;
 
 const RBAC: &str = "rbac.authorization.k8s.io";
 

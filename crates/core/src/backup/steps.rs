@@ -5,8 +5,8 @@ use std::time::Duration;
 use jiff::{SignedDuration, Timestamp};
 
 use crate::ledger::{Ledger, Record, State, TaskRun, Verdict, Window};
-use crate::policy::Engine;
 use crate::stored_sentences::backups::tell_of_same_failure;
+use crate::version;
 
 /// The step that stores a dump, as the ledger, the history and the metrics name it.
 pub const BACKUP: &str = "backup";
@@ -30,10 +30,11 @@ const USUAL_AGE: Duration = Duration::from_hours(48);
 /// A little less than a week, so that a weekly Job which starts a moment earlier than the last one checks too.
 const CHECK_EVERY: SignedDuration = SignedDuration::from_hours(7 * 24 - 12);
 
-/// Tells the CronJobs of this guardian from older ones, which do not know its policies. It grows with each new policy version.
+/// Tells the CronJobs of this guardian from older ones. It is the guardian's version as one number, such as 5,000 for 0.5.0. The
+/// releases up to 0.4.0 wrote numbers below 100.
 #[must_use]
 pub fn generation() -> u32 {
-    u32::try_from(Engine::all().iter().map(|engine| engine.card.versions.len()).sum::<usize>()).unwrap_or(u32::MAX)
+    version::number(version::PRESENT)
 }
 
 /// Checks a cron expression that is followed by a time zone.

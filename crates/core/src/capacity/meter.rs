@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use guardian_hook::protocol::{FileSystem, Usage};
+use guardian_objects::quantity::percent;
 use jiff::{SignedDuration, Timestamp};
 
 use super::growth::Growth;
 use super::place::EVICTION;
 use crate::ledger::{MemoryUse, Place, PodUse, Reserve, VolumeUse};
-use crate::quantity::percent;
 
 /// The lowest use of memory in this time counts, so that a dump or a large query raises no alarm.
 const MEMORY_PERIOD: SignedDuration = SignedDuration::from_secs(30);

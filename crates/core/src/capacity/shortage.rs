@@ -1,9 +1,10 @@
 //! When a pod is short of disk space or memory, and what its owner can do.
 
+use guardian_objects::quantity::{rounded, size};
+
 use super::place::EVICTION;
 use crate::ledger::{MemoryUse, Place, PodUse, ReserveState, VolumeUse};
 use crate::policy::Thresholds;
-use crate::quantity::{rounded, size};
 
 /// The percentage from which something is nearly used up.
 const NEARLY: u64 = 85;

@@ -1,6 +1,7 @@
 //! How many pods may be unavailable: PodDisruptionBudgets, quorum, replicas, update strategy.
 
-use guardian_objects::{DisruptionBudget, Texts, share};
+use guardian_objects::quantity::counted;
+use guardian_objects::{DisruptionBudget, Texts, names, share};
 use serde_json::Value;
 
 use super::objects::{Finding, Guarded, Subject};
@@ -8,9 +9,7 @@ use super::rule::{
     BELOW_MIN_REPLICAS, BUDGET_ALLOWS_NOTHING, LEAVE_BELOW_QUORUM, OWN_BUDGET_STAYS, QUORUM_IMPOSSIBLE, QUORUM_WITHOUT_ROOM,
     TWO_BUDGETS, UPDATE_STRATEGY_SHADOWED,
 };
-use crate::names;
 use crate::policy::{Policy, Quorum, Selector};
-use crate::quantity::counted;
 
 pub(crate) fn check(set: &Guarded<'_>) -> Vec<Finding> {
     let mut findings = budgets(set);
@@ -46,7 +45,7 @@ fn budgets(set: &Guarded<'_>) -> Vec<Finding> {
         }
     }
     if let [(_, own)] = selecting[..]
-        && set.policy.is_some_and(|policy| policy.protect.disruption_budget && policy.origin.is_none())
+        && set.policy.is_some_and(|policy| policy.protect.disruption_budget && policy.unadapted_origin().is_none())
     {
         let message = format!("PodDisruptionBudget {} already selects the pods of StatefulSet {}", own.name(), set.name);
         findings.push(set.find(OWN_BUDGET_STAYS, &["spec", "template", "metadata", "labels"], message));

@@ -1,30 +1,29 @@
-//! A policy with `from`: what the scripts of its engine expect of the StatefulSet, and what the user has of them.
+//! A built-in policy: what the scripts of its engine expect of the StatefulSet, and what the user has of them.
 
 use std::path::Path;
 
-use guardian_objects::{Container, Mount, StatefulSet, named, sends_to};
+use guardian_objects::{Container, Mount, StatefulSet, named, names, sends_to};
 
 use super::login::has_only_password_hashes;
 use super::objects::{Finding, Guarded, Objects, Subject};
 use super::rule::{ENGINE_CANNOT_WORK, ENGINE_CHANGED, ENGINE_NEEDS, ENGINE_UNSAFE, SERVER_TOO_OLD};
-use crate::names;
 use crate::policy::{Engine, Kind, Logic, Need, Policy, Setting};
 use crate::recognition::support::Release;
 use crate::recognition::{Arrangement, Database, MissingPrograms, SENTINEL_HOST, Settings, StoredData};
 
-/// Reports what keeps corrections from reaching the policy.
+/// Reports what keeps fixes from reaching the policy.
 pub(crate) fn changed(policy: &Policy, subject: Subject) -> Vec<Finding> {
-    let harm = policy.harm().map(|harm| Finding::new(ENGINE_UNSAFE, subject, &[], format!("policy {}: {harm}", policy.name)));
-    let Some(origin) = &policy.origin else { return harm.into_iter().collect() };
-    let (engine, version) = (origin.engine, origin.version);
-    let replaced =
-        origin.replaced.iter().map(|script| format!("runs its own command in place of {script} of {engine}@{version}"));
-    let all = replaced.chain(origin.corrections());
-    all.map(|what| Finding::new(ENGINE_CHANGED, subject, &[], format!("policy {} {what}", policy.name))).chain(harm).collect()
+    let Some(origin) = &policy.origin else { return Vec::new() };
+    let replaced = origin.replaced.iter().map(|script| {
+        let message = format!("policy {} runs its own command in place of {script} of {}", policy.name, origin.engine);
+        Finding::new(ENGINE_CHANGED, subject, &[], message)
+    });
+    let outdated = policy.outdated().map(|outdated| Finding::new(ENGINE_UNSAFE, subject, &[], outdated.to_string()));
+    replaced.chain(outdated).collect()
 }
 
 pub(crate) fn check(set: &Guarded<'_>, objects: &Objects<'_>) -> Vec<Finding> {
-    let origin = set.policy.and_then(|policy| policy.origin.as_ref());
+    let origin = set.policy.and_then(Policy::unadapted_origin);
     let (Some(origin), Some((_, container))) = (origin, set.hook_container(None)) else { return Vec::new() };
     let Some(engine) = Engine::find(origin.engine) else { return Vec::new() };
     let own = without_our_init_containers(set.set);
@@ -34,8 +33,7 @@ pub(crate) fn check(set: &Guarded<'_>, objects: &Objects<'_>) -> Vec<Finding> {
         has_read_only_root: own.asks_for_read_only_root(),
         settings: set.settings(container),
     };
-    let needs = engine.card.needs.iter().filter(|need| need.versions.is_empty() || need.versions.contains(&origin.version));
-    let needs = needs.filter_map(|need| {
+    let needs = engine.card.needs.iter().filter_map(|need| {
         let Lack { what, is_certain } = server.lacks(need)?;
         Some(Lack { what: format!("{what}: {}", need.write), is_certain: is_certain && !need.uncertain })
     });
@@ -48,11 +46,11 @@ pub(crate) fn check(set: &Guarded<'_>, objects: &Objects<'_>) -> Vec<Finding> {
         (Kind::File, None) if key == "passwordFile" && has(Logic::Redis) => redis_password(set, &server),
         (Kind::Port | Kind::File | Kind::Name, _) => None,
     });
-    // These were warnings when the first versions of the full policies were released, and their users' pipelines must not break.
-    let is_strict = origin.version > 1 || set.has_basic_policy();
+    // The needs are those of the present scripts.
+    let is_strict = !origin.has_old_text();
     let found = |Lack { what, is_certain }| {
         let rule = if is_certain && is_strict { ENGINE_CANNOT_WORK } else { ENGINE_NEEDS };
-        set.find(rule, &["spec"], format!("for {}@{}, StatefulSet {} {what}", engine.name, origin.version, set.name))
+        set.find(rule, &["spec"], format!("for {}, StatefulSet {} {what}", engine.name, set.name))
     };
     let runs_initdb = has(Logic::Postgres) && !engine.is_basic();
     let at_root = if runs_initdb { server.postgres_at_volume_root(set) } else { None };
@@ -61,11 +59,11 @@ pub(crate) fn check(set: &Guarded<'_>, objects: &Objects<'_>) -> Vec<Finding> {
 
 /// Reports a server whose tag shows that it is older than the built-in policy supports.
 pub(crate) fn server_too_old(set: &Guarded<'_>) -> Option<Finding> {
-    let ((engine, version), found) = (set.policy?.engine()?, set.recognised()?);
+    let engine = set.policy?.engine()?.name;
+    let found = set.recognised()?;
     let release = Release::of(found.database, found.container)?;
     let oldest = release.is_too_old_for(engine)?;
-    let message =
-        format!("for {engine}@{version}, StatefulSet {} runs {release}, but the policy needs {oldest} or later", set.name);
+    let message = format!("for {engine}, StatefulSet {} runs {release}, but the policy needs {oldest} or later", set.name);
     Some(set.find(SERVER_TOO_OLD, &["spec", "template", "spec", "containers"], message))
 }
 

@@ -2,11 +2,10 @@
 //!
 //! The webhook repeats each message up to its first colon, so that part has to make sense alone.
 
-use guardian_objects::{Service, sends_to};
+use guardian_objects::{Service, names, sends_to};
 
 use super::objects::{Finding, Guarded, Subject, in_container};
 use super::rule::{ENGINE_CONFLICT, PINNED_SERVICE, WRONG_DATABASE};
-use crate::names;
 use crate::recognition::{self, Database, SENTINEL_HOST};
 
 /// Reports a built-in policy that cannot be used at all. Nothing else about such a pair is of interest.
@@ -15,7 +14,8 @@ pub(crate) fn check(set: &Guarded<'_>) -> Option<Finding> {
 }
 
 fn wrong_database(set: &Guarded<'_>) -> Option<Finding> {
-    let (policy, (engine, _)) = (set.policy?, set.policy?.engine()?);
+    let policy = set.policy?;
+    let engine = policy.engine()?.name;
     let (wanted, runs) = (Database::of_engine(engine)?.title(), recognition::another_database(engine, set.set)?);
     let message = format!("policy {} is for {wanted}, but StatefulSet {} runs {runs}", policy.name, set.name);
     Some(set.find(WRONG_DATABASE, &["metadata", "labels"], message))
@@ -24,7 +24,7 @@ fn wrong_database(set: &Guarded<'_>) -> Option<Finding> {
 fn wrong_container(set: &Guarded<'_>) -> Option<Finding> {
     let policy = set.policy?;
     let found = set.recognised()?;
-    let wanted = Database::of_engine(policy.origin.as_ref()?.engine)?;
+    let wanted = Database::of_engine(policy.unadapted_origin()?.engine)?;
     let (at, container) = set.hook_container(None)?;
     let own = container.name();
     let right = found.container.name();
@@ -38,12 +38,12 @@ fn wrong_container(set: &Guarded<'_>) -> Option<Finding> {
     })
 }
 
-/// A copy of the scripts is not judged, because its owner may have adapted it to the chart.
+/// A copy with changed scripts is not judged, because its owner may have adapted it to the chart.
 fn conflict(set: &Guarded<'_>) -> Option<Finding> {
-    let (origin, found) = (set.policy?.origin.as_ref()?, set.recognised()?);
+    let (origin, found) = (set.policy?.unadapted_origin()?, set.recognised()?);
     let why = found.conflict(origin.engine).filter(|_| !origin.with.contains_key(SENTINEL_HOST))?;
-    let instead = found.basic().map_or_else(|_| "exclude it from the policy".to_owned(), |it| format!("use {}", it.newest()));
-    let message = format!("{}@{} does not fit StatefulSet {}, because {why}: {instead}", origin.engine, origin.version, set.name);
+    let instead = found.basic().map_or_else(|_| "exclude it from the policy".to_owned(), |it| format!("use {}", it.name));
+    let message = format!("{} does not fit StatefulSet {}, because {why}: {instead}", origin.engine, set.name);
     Some(set.find(ENGINE_CONFLICT, &["spec"], message))
 }
 

@@ -82,8 +82,8 @@ rules! {
          meet it."
         "Change the StatefulSet or `with` as reported. For scripts of your own, run `guardian new --full`."
     ENGINE_UNSAFE "engine-unsafe" Warning
-        "This version of a built-in policy can lose data or leak a password. A later version corrects that."
-        "Name the newest version in `from`, and then run `kubectl rollout restart`. For a copy of the scripts, run `guardian new` again."
+        "This policy runs the scripts of an earlier release, so it gets no fixes. Some of those scripts can lose data or leak a password."
+        "Make the change that the message names, write `from` without a number, and then run `kubectl rollout restart`."
     SERVER_TOO_OLD "server-too-old" Warning
         "The scripts of the built-in policy were neither written for nor tested with this version of the server, so hooks and backups \
          can fail."
@@ -98,7 +98,7 @@ rules! {
         "Set `updateStrategy.type: RollingUpdate`, or write `update: {strategy: recreate}` in the policy."
     ENGINE_CHANGED "engine-changed" Note
         "This policy does not get all fixes of the built-in policy that `from` names."
-        "Name the newest version in `from`, and replace as few of its scripts as possible."
+        "Replace as few of its scripts as possible."
     BARE_POLICY "bare-policy" Error
         "GuardianPolicy is not a resource of the cluster, so the API server rejects this document: a policy is stored in a \
          ConfigMap."

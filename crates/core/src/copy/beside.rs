@@ -2,8 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use guardian_objects::pod_template::rename_references;
+use guardian_objects::quantity::parse_bytes;
 use guardian_objects::{
-    Claim, ConfigMap, LabelSelector, Object, PodSpec, Service, StatefulSet, Texts, entries, metadata, named, without_nulls,
+    Claim, ConfigMap, LabelSelector, Object, PodSpec, Service, StatefulSet, Texts, entries, metadata, named, names, without_nulls,
 };
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde_json::{Value, json};
@@ -12,10 +14,8 @@ use super::detach::edit_policy;
 use super::names::Names;
 use super::running::empty_claim;
 use super::source::{Manifest, Source, is_policy};
-use crate::pod_template::rename_references;
+use crate::guard_status;
 use crate::policy::Selector;
-use crate::quantity::parse_bytes;
-use crate::{guard_status, names};
 
 /// Label of the pods of a copy, and of what was made for it. The webhook removes labels with the guardian's own prefix from templates.
 pub const INSTANCE: &str = "app.kubernetes.io/instance";

@@ -3,13 +3,12 @@
 use std::collections::BTreeSet;
 use std::fmt::Display;
 
-use guardian_objects::{Claim, ConfigMap, Container, Object, PodSpec, Service, StatefulSet, Texts, Volume};
+use guardian_objects::{Claim, ConfigMap, Container, Object, PodSpec, Service, StatefulSet, Texts, Volume, names};
 use serde_json::{Value, json};
 
 use super::source::{ClusterInfo, LEGACY_CLASS, Manifest, Source, is_policy};
 use super::{Destination, Request};
-use crate::policy::Engine;
-use crate::{guard_status, names, yaml};
+use crate::{guard_status, policy, yaml};
 
 /// Prefixes of annotations with which other controllers publish an object outside of its namespace.
 const PUBLISHING: [&str; 4] =
@@ -87,7 +86,13 @@ pub(super) fn from_cluster(
     {
         service.merge(&json!({"spec": {"clusterIP": null, "clusterIPs": null}}));
     }
-    edit_policy(&mut object, |policy| without_production_settings(policy, notes))?;
+    let has_built_in_priority = has_built_in_priority(&object);
+    edit_policy(&mut object, |policy| {
+        without_production_settings(policy, notes);
+        if has_built_in_priority {
+            leave_priority_out(policy);
+        }
+    })?;
     Ok(object)
 }
 
@@ -106,21 +111,22 @@ fn without_production_settings(policy: &mut Value, notes: &mut Notes) {
         }
         json_patch::merge(protect, &json!({"priorityClassName": null, "priority": null}));
     }
-    without_built_in_priority(policy);
     if let Some(update) = policy.get_mut("update") {
         json_patch::merge(update, &json!({"approval": null, "window": null}));
     }
 }
 
-/// `from` would supply the class again. `without` refuses a key that the built-in policy lacks, or that it has removed already.
-fn without_built_in_priority(policy: &mut Value) {
+/// Whether the object is a policy that gets the guardian's PriorityClass from `from`, unless it names another one.
+fn has_built_in_priority(object: &Object) -> bool {
+    let Some(map) = object.as_kind::<ConfigMap>().filter(|map| is_policy(map)) else { return false };
+    policy::parse(map.name(), &map.data()).is_ok_and(|policy| policy.built_in_text_contains(names::PRIORITY_CLASS))
+}
+
+/// `from` would supply the class again. `without` refuses a key that it has removed already.
+fn leave_priority_out(policy: &mut Value) {
     const KEY: &str = "protect.priorityClassName";
-    let from = policy.get("from").and_then(Value::as_str).unwrap_or_default();
-    let built_in = from.split_once('@').and_then(|(name, version)| Engine::find(name)?.data(version.parse().ok()?));
-    let has_class =
-        built_in.is_some_and(|data| data.get(names::POLICY_KEY).is_some_and(|text| text.contains(names::PRIORITY_CLASS)));
     let mut left_out = policy.get("without").and_then(Value::as_array).cloned().unwrap_or_default();
-    if has_class && !left_out.iter().any(|path| path == KEY || path == "protect") {
+    if policy.get("from").is_some() && !left_out.iter().any(|path| path == KEY || path == "protect") {
         left_out.push(KEY.into());
         json_patch::merge(policy, &json!({"without": left_out}));
     }

@@ -3,15 +3,16 @@
 //! A new PVC with files has got the folder of another PVC. So the pods change nothing: they mount it read-only, and have no `fsGroup`, for
 //! which the kubelet would change every file.
 
-use guardian_objects::{Claim, Container, Object, Pod, PodSpec, PodTemplate, StatefulSet, named, ordinal, without_nulls};
+use guardian_objects::pod_template::with_only;
+use guardian_objects::{
+    Claim, Container, Object, Pod, PodSpec, PodTemplate, StatefulSet, named, names, ordinal, quantity, without_nulls,
+};
 use serde_json::{Value, json};
 
 use super::own_claims::{claims_of, ephemeral_samples};
 use super::source::policy_in;
 use crate::backup::jobs::Limits;
-use crate::pod_template::with_only;
 use crate::policy::Policy;
-use crate::{names, quantity};
 
 /// The file in which a container leaves its answer for Kubernetes.
 pub const ANSWER_FILE: &str = "/dev/termination-log";

@@ -3,11 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use guardian_objects::names::copies::{LONGEST_NAME, unique_claim_name, unique_name};
 use guardian_objects::{Claim, Object, PodSpec, StatefulSet, Volume, of_kind, ordinal};
 use serde_json::{Value, json};
 
 use super::detach::edit_policy;
-use crate::names::copies::{LONGEST_NAME, unique_claim_name, unique_name};
 
 /// The PVCs among these objects, and those that Kubernetes would create for them.
 pub(super) fn claims_of<'v>(objects: impl IntoIterator<Item = &'v Object>) -> Vec<Claim> {

@@ -2,17 +2,15 @@
 
 use std::path::Path;
 
-use guardian_objects::{Claim, Container, EnvVar, Mount, Object, Pod, PodSpec, StatefulSet, Volume, ordinal};
+use guardian_objects::names::copies::restored_claim;
+use guardian_objects::pod_template::{self, fix_variables, with_only};
+use guardian_objects::{Claim, Container, EnvVar, Mount, Object, Pod, PodSpec, StatefulSet, Volume, names, ordinal, quantity};
 use serde_json::json;
 
 use super::Request;
 use super::source::{Manifest, Source};
 use crate::image_programs::{add_busybox, busybox_image};
-use crate::names;
-use crate::names::copies::restored_claim;
-use crate::pod_template::{self, fix_variables, with_only};
 use crate::policy::Logic;
-use crate::quantity;
 use crate::recognition::{self, Arrangement};
 
 /// The value of the label [`names::RESTORE`] for this pod.

@@ -2,14 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use guardian_objects::{Claim, ConfigMap, Object, PodSpec, Secret, Service, StatefulSet, metadata, ordinal, without_nulls};
+use guardian_objects::{
+    Claim, ConfigMap, Object, PodSpec, Secret, Service, StatefulSet, metadata, names, ordinal, quantity, without_nulls,
+};
 use k8s_openapi::api::core::v1::ServiceAccount;
 use serde_json::json;
 
 use super::source::{Manifest, Source};
 use super::{Destination, Request};
 use crate::switching::Switch;
-use crate::{guard_status, names, pinned, quantity};
+use crate::{guard_status, pinned};
 
 /// A running StatefulSet, with the objects that its pods need, as the API server returns them.
 #[derive(Clone, Debug, Default)]

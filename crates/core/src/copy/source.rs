@@ -3,10 +3,9 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use guardian_objects::{Claim, ConfigMap, Object, Service, StatefulSet, StorageClass, Typed, Volume, named};
+use guardian_objects::{Claim, ConfigMap, Object, Service, StatefulSet, StorageClass, Typed, Volume, named, names};
 
 use super::hosts::Move;
-use crate::names;
 use crate::policy::{self, Policy};
 
 /// The annotation with which older charts name the StorageClass of a PVC. It overrides `storageClassName`.

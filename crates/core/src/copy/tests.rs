@@ -127,7 +127,9 @@ fn only_a_restore_gets_the_priority_of_a_built_in_policy() {
         ("from: postgres-basic@4", true),
         ("from: postgres-basic@5\nwithout: [reserve]", true),
         ("from: postgres-basic@5\nwithout: [protect.priorityClassName]", false),
-        ("from: postgres-basic@3", false),
+        ("from: postgres-basic@3", true),
+        ("from: postgres-basic", true),
+        ("from: postgres-basic@3\ntasks: {nightly: {script: backup.sh}}", false),
     ] {
         let has_policy = |object: &Value| object["data"]["policy.yaml"].is_string();
         let head = "apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\nselector: {matchLabels: {app: db}}";

@@ -1,9 +1,8 @@
 //! Chooses the built-in policy for a StatefulSet, or checks the one that `--for` names.
 
-use guardian_objects::StatefulSet;
+use guardian_objects::{StatefulSet, names};
 
 use super::{Choice, Objects, short};
-use crate::names;
 use crate::policy::Engine;
 use crate::recognition::{self, Arrangement, Recognised};
 

@@ -93,7 +93,7 @@ fn decisions(policy: &str, theirs: &Server<'_>, ours: &Server<'_>) -> Vec<String
         ));
     }
     if let Some((_, class)) =
-        policy.split_once("priorityClassName: ").filter(|(_, class)| !class.starts_with(crate::names::PRIORITY_CLASS))
+        policy.split_once("priorityClassName: ").filter(|(_, class)| !class.starts_with(guardian_objects::names::PRIORITY_CLASS))
     {
         let class = class.lines().next().unwrap_or_default();
         all.push(format!("the cluster needs a PriorityClass {class}, or `priorityClassName` has to go"));

@@ -1,5 +1,6 @@
 //! Writes a policy without scripts, for a StatefulSet that no built-in policy fits.
 
+use guardian_objects::names;
 use serde::Serialize;
 use serde_json::{Value, json};
 use serde_saphyr::FlowMap;
@@ -7,7 +8,7 @@ use serde_saphyr::FlowMap;
 use super::selection::Selection;
 use super::{Draft, Objects, config_map};
 use crate::policy::{API_VERSION, KIND};
-use crate::{names, yaml};
+use crate::yaml;
 
 const ABOUT: &str = "\
 This policy has no scripts. It updates and drains one pod at a time, broken pods first, and `guardian history` shows why pods have crashed.

@@ -1,11 +1,11 @@
 //! The rules with which the volumes of a StatefulSet grow by themselves.
 
-use guardian_objects::Container;
+use guardian_objects::{Container, quantity};
 use serde_json::json;
 use serde_saphyr::FlowMap;
 
 use super::Objects;
-use crate::{quantity, yaml};
+use crate::yaml;
 
 /// The key `rules` of a policy, with a rule for each volume of the server that is smaller than `most` bytes.
 ///

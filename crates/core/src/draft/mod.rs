@@ -25,14 +25,14 @@ mod words;
 use std::collections::BTreeMap;
 
 pub use growth::growth_rules;
-use guardian_objects::{Object, Service, StatefulSet, of_kind};
+use guardian_objects::{Object, Service, StatefulSet, names, of_kind};
 use serde::Serialize;
 use serde_saphyr::LitString;
 use short::Short;
 
 use crate::policy::Engine;
 use crate::recognition::{self, Recognised, Unknown};
-use crate::{names, yaml};
+use crate::yaml;
 
 /// What the user has asked for.
 #[derive(Clone, Copy, Debug, Default)]

@@ -1,13 +1,13 @@
 //! How a new policy selects its StatefulSet, and names the others of the same database.
 
-use guardian_objects::DisruptionBudget;
+use guardian_objects::{DisruptionBudget, names};
 use serde::Serialize;
 use serde_json::{Value, json};
 use serde_saphyr::{FlowMap, FlowSeq};
 
 use super::Objects;
 use crate::policy::Selector;
-use crate::{names, recognition};
+use crate::recognition;
 
 /// The keys of a policy that say for which StatefulSet it is.
 #[derive(Serialize)]

@@ -1,10 +1,9 @@
 //! The Services that a policy calls by name, beside the one of its StatefulSet.
 
-use guardian_objects::{Service, ServicePort, StatefulSet, sends_to};
+use guardian_objects::{Service, ServicePort, StatefulSet, names, sends_to};
 use serde_json::Value;
 
 use super::Objects;
-use crate::names;
 use crate::recognition::Arrangement;
 
 const SENTINEL_PORT: u64 = 26379;

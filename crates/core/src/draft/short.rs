@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use guardian_objects::entries;
+use guardian_objects::{entries, names};
 use serde::Serialize;
 use serde_json::{Value, json};
 use serde_saphyr::{FlowMap, FlowSeq};
@@ -14,7 +14,7 @@ use crate::finding::Severity;
 use crate::lint::{self, Finding, rule};
 use crate::policy::{self, API_VERSION, Engine, KIND, Kind, Setting};
 use crate::recognition::{Arrangement, SENTINEL_HOST};
-use crate::{names, yaml};
+use crate::yaml;
 
 /// What a basic policy does for a single pod.
 const SINGLE: &str =
@@ -69,7 +69,7 @@ impl Short {
             let text = Text {
                 api_version: API_VERSION,
                 kind: KIND,
-                from: engine.newest(),
+                from: engine.name.to_owned(),
                 selection: Selection::of(objects),
                 container: fit.container(),
                 with: (!with.is_empty()).then_some(FlowMap(with)),

@@ -2,11 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use guardian_objects::{Claim, Pod, StatefulSet, named};
+use guardian_objects::{Claim, Pod, StatefulSet, named, names};
 use jiff::Timestamp;
 
 use crate::ledger::{Exchange, Side, SideName};
-use crate::names;
 use crate::policy::USUAL_PRIMARY_ROLES;
 
 /// What the next step depends on.

@@ -33,7 +33,7 @@ impl Kind {
     }
 }
 
-/// What a user has asked `guardian restore --replace` for.
+/// What a user has asked `guardian restore time --replace` for.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RestoreRequest<'r> {
     /// The moment, unless a transaction names it.

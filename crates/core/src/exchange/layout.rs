@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use guardian_objects::{Container, Mount, StatefulSet};
+use guardian_objects::{Container, Mount, StatefulSet, names, sha256};
 use jiff::Timestamp;
 use serde_json::json;
 
 use super::volumes::{ANY_ORDINAL, Server};
 use crate::ledger::{DataFolders, Exchange, ExchangeStage, SetLayout, SideName};
+use crate::recognition;
 use crate::stored_sentences::backups::image_in_layout;
-use crate::{names, recognition, sha256};
 
 /// The image, user, data folder and mounts of a server. It leaves out the registry, which another webhook may rewrite. Ledgers store
 /// this text and compare it, so its form is a released format.
@@ -58,17 +58,14 @@ impl SetLayout {
 impl Exchange {
     /// Adds a StatefulSet with its [data folders](super::data_folders) to a side. The one with the primary has to be the first.
     pub fn add_server(&mut self, side: SideName, server: Server<'_>, folders: DataFolders) {
-        let (with_data, others): (Vec<_>, Vec<_>) =
-            server.claim_mounts(ANY_ORDINAL).into_iter().partition(|(_, claim)| folders.contains_key(claim));
+        let mut with_data = server.claim_mounts(ANY_ORDINAL);
+        with_data.retain(|(_, claim)| folders.contains_key(claim));
         let claims_of = |ordinal| with_data.iter().filter_map(move |(mount, _)| server.set.claim_of(mount.volume(), ordinal));
         self.side_mut(side).claims.extend(server.set.ordinals().flat_map(claims_of));
         self.side_mut(side).sets.push(set_layout(server.set, server.container));
-        // Version 0.2.0 knows only this list.
-        if side == SideName::New {
-            self.without.extend(others.iter().map(|(mount, _)| mount.volume().to_owned()));
-        }
+        let data_folders = self.data_folders.get_or_insert_default();
         for (claim, paths) in folders {
-            self.data_folders.get_or_insert_default().entry(claim).or_default().extend(paths);
+            data_folders.entry(claim).or_default().extend(paths);
         }
     }
 

@@ -1,14 +1,13 @@
 //! What is refused before anything stops.
 
-use guardian_objects::{Claim, Object, Pod, StatefulSet, named, of_kind};
+use guardian_objects::retention::{WHEN_DELETED, WHEN_SCALED, deletes_claims};
+use guardian_objects::{Claim, Object, Pod, StatefulSet, named, names, of_kind};
 
 use super::disk::DiskUsage;
 use super::swap::VolumeFiles;
 use super::volumes::Server;
 use crate::ledger::{Exchange, SetLayout, State};
-use crate::names;
 use crate::policy::Policy;
-use crate::retention::{WHEN_DELETED, WHEN_SCALED, deletes_claims};
 
 /// The annotation with the name of the Helm release that has an object.
 const HELM_RELEASE: &str = "meta.helm.sh/release-name";

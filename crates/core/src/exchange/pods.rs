@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use guardian_objects::pod_template::{fix_variables, volumes, with_only};
 use guardian_objects::{
-    Amounts, Container, Mount, NamespaceLimits, NetworkPolicy, Pod, PodSpec, StatefulSet, Toleration, Volume, entries,
+    Amounts, Container, Mount, NamespaceLimits, NetworkPolicy, Pod, PodSpec, StatefulSet, Toleration, Volume, entries, names,
 };
 use serde_json::json;
 
@@ -14,8 +15,6 @@ use crate::backup::jobs::Limits;
 use crate::backup::postgres::placeholder::{self, PLACEHOLDER};
 use crate::image_programs::add_busybox;
 use crate::ledger::{Exchange, SideName};
-use crate::names;
-use crate::pod_template::{fix_variables, volumes, with_only};
 use crate::policy::{Hook, Policy, Program};
 
 /// Where the pods have the data mounts, each under its number.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Deref;
 
-use guardian_objects::{Amounts, Claim, NamespaceLimits, Object, Pod, named};
+use guardian_objects::{Amounts, Claim, NamespaceLimits, Object, Pod, named, names, quantity};
 use serde_json::json;
 
 use super::migration::Room;
@@ -11,7 +11,6 @@ use super::swap::VolumeFiles;
 use super::volumes::Server;
 use crate::backup::inventory::in_units;
 use crate::ledger::Exchange;
-use crate::{names, quantity};
 
 const GIBIBYTE: u64 = 1 << 30;
 

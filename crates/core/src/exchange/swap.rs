@@ -1,9 +1,10 @@
 //! Which files a swap moves, and what it requires of the volumes before it moves any.
 
+use guardian_objects::names;
+
 use super::disk::{DiskUsage, FOLDER, VolumeStep};
 use super::volumes::DataMount;
 use crate::ledger::{Exchange, Side, SideName};
-use crate::names;
 
 /// What has to happen on the volumes, so that they have the files of an exchange's target.
 #[derive(Clone, Debug, PartialEq, Eq)]

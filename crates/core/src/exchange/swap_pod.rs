@@ -1,5 +1,6 @@
 //! The pod that renames or removes the files on the volumes of one pod of the database.
 
+use guardian_objects::pod_template::with_only;
 use guardian_objects::{Container, Pod, PodSecurityContext, PodSpec, SecurityContext};
 use serde_json::{Value, json};
 
@@ -7,7 +8,6 @@ use super::pods::HiddenPod;
 use super::resources::Allowance;
 use super::volumes::{DataMount, Server};
 use crate::ledger::SideName;
-use crate::pod_template::with_only;
 
 /// Only its owner may move a data directory. So the pod has a container for each side, unless both run as the same user.
 #[derive(Clone, Copy, Debug)]

@@ -2,6 +2,7 @@ mod dump_restore;
 mod preflight;
 mod volumes;
 
+use guardian_objects::pod_template::rename_references;
 use guardian_objects::{Claim, Pod, PodSpec, Secret, StatefulSet};
 use guardian_test_json::{at_mut, list, text};
 use jiff::{SignedDuration, Timestamp};
@@ -9,7 +10,6 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::ledger::{Adopted, DataLoss, Exchange, ExchangeStage as Stage, Replay, SideName, State};
-use crate::pod_template::rename_references;
 
 const NOW: Timestamp = Timestamp::UNIX_EPOCH;
 
@@ -68,7 +68,10 @@ fn a_release_that_the_webhook_has_missed_is_of_neither_side() {
         ("15", "sidecar:1", [true, false]),
     ] {
         let mut set = set("db", server);
-        set.pod_spec_mut().or_create().init_containers_mut().set(json!([{"name": crate::names::INIT_HOOK, "image": hook}]));
+        set.pod_spec_mut()
+            .or_create()
+            .init_containers_mut()
+            .set(json!([{"name": guardian_objects::names::INIT_HOOK, "image": hook}]));
         let mismatches = [SideName::Old, SideName::New].map(|side| migration("db").mismatch(side, std::slice::from_ref(&set)));
         assert_eq!(mismatches.each_ref().map(Option::is_none), fitting, "{server} {hook}");
         assert_eq!(mismatches.iter().flatten().any(|why| why.contains("rollout restart")), fitting == [false; 2]);
@@ -263,10 +266,9 @@ fn a_discard_deletes_only_its_kind_and_leaves_no_way_back_to_files_of_another_re
     let restore = Exchange { replay: Some(Replay::default()), ..migration.clone() };
     let count = |all: [&Exchange; 2], kind| to_discard(&all.map(Clone::clone), kind, "shop").map(|meant| meant.len());
     for kind in [Kind::Migration, Kind::Restore] {
-        assert_eq!(count([&migration, &restore], Some(kind)), Ok(1));
+        assert_eq!(count([&migration, &restore], kind), Ok(1));
     }
-    assert_eq!(count([&restore, &migration], None), Ok(2));
-    assert!(count([&restore, &migration], Some(Kind::Migration)).unwrap_err().contains("guardian restore discard"));
+    assert!(count([&restore, &migration], Kind::Migration).unwrap_err().contains("guardian restore discard"));
 }
 
 #[test]

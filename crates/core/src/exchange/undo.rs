@@ -1,6 +1,6 @@
 //! When a person can return to the old files, and what is deleted when they give that up.
 
-use guardian_objects::{Claim, Pod, StatefulSet, named};
+use guardian_objects::{Claim, Pod, StatefulSet, named, names};
 use jiff::Timestamp;
 
 use super::disk::Account;
@@ -10,7 +10,6 @@ use super::layout::set_layout;
 use super::swap::VolumeFiles;
 use super::volumes::{ANY_ORDINAL, Server, VolumeChoices, data_folders};
 use crate::ledger::{Exchange, ExchangeStage as Stage, SideName};
-use crate::names;
 use crate::recognition::Footprint;
 
 impl Exchange {
@@ -174,15 +173,15 @@ fn has_other_files(volume: &VolumeFiles) -> bool {
 ///
 /// # Errors
 /// If one has not ended, or if an undo could afterwards return to files that do not fit the release.
-pub fn to_discard<'e>(all: &'e [Exchange], kind: Option<Kind>, namespace: &str) -> Result<Vec<&'e Exchange>, String> {
-    let is_meant = |exchange: &&Exchange| kind.is_none_or(|kind| exchange.kind() == kind);
+pub fn to_discard<'e>(all: &'e [Exchange], kind: Kind, namespace: &str) -> Result<Vec<&'e Exchange>, String> {
+    let is_meant = |exchange: &&Exchange| exchange.kind() == kind;
     let refusal = |other: &Exchange, advice: String| format!("nothing was deleted, because {}: {advice}", other.progress());
     if let Some(open) = all.iter().find(|exchange| exchange.is_open()) {
         return Err(refusal(open, open.advice(namespace)));
     }
     let meant: Vec<&Exchange> = match kind {
-        Some(Kind::Migration) => all.iter().take_while(is_meant).collect(),
-        _ => all.iter().filter(is_meant).collect(),
+        Kind::Migration => all.iter().take_while(is_meant).collect(),
+        Kind::Restore => all.iter().filter(is_meant).collect(),
     };
     match all.first() {
         Some(other) if meant.is_empty() => Err(refusal(other, format!("{} deletes those", other.command("discard", namespace)))),

@@ -1,12 +1,12 @@
 //! Describes a patch: what changes, from what to what, and because of which key of the policy.
 
+use guardian_objects::names;
 use json_patch::PatchOperation;
 use serde::Serialize;
 use serde_json::Value;
 
 use super::GuardStatusError;
 use crate::admission::Patch;
-use crate::names;
 use crate::policy::Policy;
 
 /// A field that changes.

@@ -7,17 +7,16 @@
 mod change;
 #[cfg(test)]
 mod tests;
-mod version;
 
 use std::collections::BTreeMap;
 
 pub use change::Change;
-use guardian_objects::StatefulSet;
+use guardian_hook::protocol::{Installed, SPEC_VARIABLE};
+use guardian_objects::{StatefulSet, names};
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::admission::{self, ClusterFacts, Decision, InjectionRecord, Patch, Reason, Review, ReviewError, Settings, Verdict};
-use crate::names;
 
 /// The annotation that `kubectl rollout restart` sets in a template.
 const RESTARTED: &str = "kubectl.kubernetes.io/restartedAt";
@@ -41,8 +40,8 @@ pub struct GuardStatus {
     pub is_excluded: bool,
     /// What its next template change writes, field by field. If it awaits an approval: the first change after that.
     pub next: Vec<Change>,
-    /// Which hooks run, if `from` names another version than that of the hooks in its template.
-    pub mixed_versions: Option<String>,
+    /// Which hook in its template has a known fault that the next template change removes.
+    pub harmful_hook: Option<String>,
     /// The warnings that its owner gets then.
     pub warnings: Vec<String>,
     /// The StatefulSet after its next template change, without the restart mark.
@@ -219,6 +218,10 @@ fn guard(
         record.policy = name.clone().into();
         record.revision = revision.clone().into();
     }
+    let harmful_hook = match in_force {
+        Some(policy) if state == State::Pending => installed(set).and_then(|installed| policy.harm_in_template(&installed)),
+        _ => None,
+    };
     Ok(GuardStatus {
         state,
         error: String::new(),
@@ -228,7 +231,7 @@ fn guard(
         is_excluded: crate::policy::opt_out::is_out(&set.annotations()),
         policy,
         awaits: None,
-        mixed_versions: in_force.and_then(|policy| version::mixed(set, policy)),
+        harmful_hook,
         record,
         warnings: verdict.warnings,
     })
@@ -247,9 +250,6 @@ impl GuardStatus {
             }
             State::NotEnabled => "the namespace is not enabled".to_owned(),
             State::Guarded => String::new(),
-            State::Pending if self.mixed_versions.is_some() => {
-                format!("{}: they change {next}", self.mixed_versions.as_deref().unwrap_or_default())
-            }
             State::Pending => match (own, &self.policy) {
                 (Some(own), Some((name, _))) if own.policy != *name => {
                     format!("policy {name} applies now, {} did before: takes effect {next}", own.policy)
@@ -286,6 +286,13 @@ impl GuardStatus {
 #[must_use]
 pub fn record(set: &StatefulSet) -> Option<InjectionRecord<'static>> {
     serde_json::from_str(set.template().annotation(names::INJECTED)?).ok()
+}
+
+/// The hooks in the template of a guarded StatefulSet.
+fn installed(set: &StatefulSet) -> Option<Installed> {
+    let init = set.pod_spec().init_containers().iter().find(|container| container.name() == names::INIT)?;
+    let spec = init.env().iter().find(|variable| variable.name() == SPEC_VARIABLE)?;
+    Installed::decode(spec.value()?.as_bytes()).ok()
 }
 
 /// Sets or removes the restart mark of the template, and returns the previous one.

@@ -219,13 +219,22 @@ fn what_is_ejected_leaves_the_set_as_its_owner_wrote_it() {
 }
 
 #[test]
-fn between_two_versions_of_a_built_in_policy_it_is_said_which_hooks_run() {
-    let from = |version| with_policies(&[("p", &format!("from: postgres@{version}\nwith: {{primaryService: rw}}"))]);
-    let written = |version| of_new(&set(), NAMESPACE, &from(version), &settings("guardian:1")).unwrap().after;
-    let moving = stored(&written(1), &from(3));
-    let said =
-        "the controller runs the hooks of postgres@3, but the pods still have init and preStop of postgres@1: they change with";
-    assert!(moving.state == State::Pending && moving.because().starts_with(said), "{}", moving.because());
-    assert_eq!(stored(&moving.after, &from(3)).state, State::Guarded);
-    assert!(stored(&written(5), &from(1)).because().contains("still have init and preStop of postgres@5"));
+fn a_harmful_hook_of_a_released_text_is_named_until_the_template_changes() {
+    let keys = |version| format!("from: postgres@{version}\nwith: {{primaryService: rw}}");
+    let written_by_0_4 = |version| {
+        let text = format!("apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\n{}\n", keys(version));
+        let copy = policy::copy_by_0_4(&BTreeMap::from([("policy.yaml".to_owned(), text)]));
+        let old = facts(NAMESPACE, BTreeMap::from([("p".to_owned(), Arc::new(policy::parse("p", &copy).unwrap()))]));
+        let set = of_new(&set(), NAMESPACE, &old, &settings("guardian:0")).unwrap().after;
+        assert_eq!(stored(&set, &old).harmful_hook, None, "a restart would bring the same hook");
+        set
+    };
+    for (version, harm) in [(1, Some("password")), (4, None), (5, Some("nearly full volume")), (6, None)] {
+        let upgraded = with_policies(&[("p", &keys(version))]);
+        let before = stored(&written_by_0_4(version), &upgraded);
+        assert_eq!((before.state, before.harmful_hook.is_some()), (State::Pending, harm.is_some()), "{version}");
+        assert!(before.harmful_hook.iter().zip(harm).all(|(said, harm)| said.contains(harm)), "{:?}", before.harmful_hook);
+        let after = stored(&before.after, &upgraded);
+        assert_eq!((after.state, after.harmful_hook), (State::Guarded, None));
+    }
 }

@@ -1,10 +1,9 @@
 //! The init container of `inject.shell`, for the webhook and for the pods that commands create.
 
+use guardian_objects::names::{INIT_SHELL, SHELL_PATH};
+use guardian_objects::pod_template::{USER, pull_policy};
 use guardian_objects::{Container, Mount, PodSecurityContext, PodSpec, SecurityContext, Volume};
 use serde_json::json;
-
-use crate::names::{INIT_SHELL, SHELL_PATH};
-use crate::pod_template::{USER, pull_policy};
 
 const VOLUME: &str = "guardian-shell";
 

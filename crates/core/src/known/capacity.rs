@@ -1,19 +1,20 @@
 //! How much disk space and memory the pods of a StatefulSet use, and which of them have crashed for lack of either.
 
-use crate::ledger::{Capacity, Place, PodUse, Reported, ReserveState};
-use crate::quantity::{counted, rounded};
-use crate::reason::Start;
-use crate::stored_sentences::{says_read_only, shortage_without_quotation};
-use crate::{failed_start, names};
 use std::collections::BTreeMap;
 
+use guardian_objects::names;
+use guardian_objects::quantity::{counted, rounded};
 use jiff::{SignedDuration, Timestamp};
 
 use super::namespace::time;
 use super::pod::{Crash, PodSummary};
 use super::set::SetSummary;
 use crate::capacity::{MORE_MEMORY, Shortage, how_to_make_room};
+use crate::failed_start;
+use crate::ledger::{Capacity, Place, PodUse, Reported, ReserveState};
 use crate::problem::{Kind, Problem, Subject};
+use crate::reason::Start;
+use crate::stored_sentences::{says_read_only, shortage_without_quotation};
 
 /// How long a kill for lack of memory is reported after the container has started again.
 const KILL_IS_REPORTED_FOR: SignedDuration = SignedDuration::from_hours(1);

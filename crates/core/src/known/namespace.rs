@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::gitops::GitOps;
-use crate::names;
-use guardian_objects::Object;
+use guardian_objects::gitops::GitOps;
+use guardian_objects::{Object, names};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde_json::json;

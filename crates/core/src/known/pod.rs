@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::names::{self, REVISION};
+use guardian_objects::names::{self, REVISION};
+use guardian_objects::{Condition, ContainerStatus, Pod, Termination};
+use jiff::{SignedDuration, Timestamp};
+
 use crate::pending::{Container, Kind, Obstacle, obstacle, why_init_failed};
 use crate::policy::USUAL_PRIMARY_ROLES;
 use crate::stop::Leaving;
-use guardian_objects::{Condition, ContainerStatus, Pod, Termination};
-use jiff::{SignedDuration, Timestamp};
 
 /// What `guardian status` and the dashboard show of a guarded pod.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use guardian_objects::{StatefulSet, names};
+use k8s_openapi::api::core::v1::ConfigMap;
+
 use crate::admission::ClusterFacts;
 use crate::backup::LOAD;
 use crate::backup::loading::REPLACE_VARIABLE;
-use crate::names;
-use crate::policy::{self, Approvals, Origin, Policy, Target};
+use crate::policy::{self, Approvals, Outdated, Policy, Target};
 use crate::role::USUAL_PRIMARY;
-use guardian_objects::StatefulSet;
-use k8s_openapi::api::core::v1::ConfigMap;
 
 /// The policies of a namespace.
 pub struct Policies {
@@ -55,15 +55,9 @@ impl Policies {
         Self { facts, problems }
     }
 
-    /// What newer versions of their engines correct in the policies in force, and how the present versions can do harm.
-    pub fn corrections(&self, namespace: &str) -> Vec<String> {
-        let policies = self.facts.policies.get(namespace).into_iter().flat_map(BTreeMap::values);
-        let of_policy = |policy: &Policy| {
-            let name = format!("policy {} of {namespace}", policy.name);
-            let lacks = policy.origin.iter().flat_map(Origin::corrections).map(|what| format!("{name} {what}"));
-            lacks.chain(policy.harm().map(|harm| format!("{name}: {harm}"))).collect::<Vec<_>>()
-        };
-        policies.map(AsRef::as_ref).flat_map(of_policy).collect()
+    /// Says that the policy in force runs a text of an earlier release, and what to do.
+    pub(super) fn outdated(&self, namespace: &str, policy: &str) -> Option<Outdated> {
+        self.facts.policies.get(namespace)?.get(policy)?.outdated()
     }
 
     /// A warning if several policies in force select this StatefulSet.
@@ -111,28 +105,5 @@ impl Policies {
     /// The role that the policy in force moves before an eviction, so that one pod always has it.
     pub(super) fn moved_role(&self, namespace: &str, policy: &str) -> Option<&str> {
         self.facts.policies.get(namespace)?.get(policy)?.hooks.switchover.as_ref()?.role()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::sync::Arc;
-
-    use super::*;
-
-    #[test]
-    fn a_policy_of_an_earlier_version_is_told_what_it_lacks() {
-        let text = format!("apiVersion: {}\nkind: {}\nfrom: etcd@1", policy::API_VERSION, policy::KIND);
-        let mut parsed = policy::parse("db", &BTreeMap::from([("policy.yaml".to_owned(), text)])).unwrap();
-        let told = |policy: &Policy| {
-            let mut policies = Policies::of("shop", [], None, None);
-            policies.facts.policies.insert("shop".into(), BTreeMap::from([("db".into(), Arc::new(policy.clone()))]));
-            policies.corrections("shop")
-        };
-        let newest = policy::Engine::find("etcd").unwrap().card.versions.len();
-        parsed.origin.as_mut().unwrap().version = newest;
-        assert_eq!(told(&parsed), [""; 0]);
-        parsed.origin.as_mut().unwrap().version = newest - 1;
-        assert!(told(&parsed).concat().starts_with(&format!("policy db of shop lacks what etcd@{newest} corrects: ")));
     }
 }

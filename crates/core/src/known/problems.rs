@@ -39,6 +39,7 @@ impl SetSummary {
         all.extend(self.pods.iter().filter_map(|pod| self.stuck(pod)).chain(self.out_of_services()));
         all.extend(self.forgotten_allowance().map(|text| Problem::new(Kind::DataChecksOff, text)));
         all.extend(self.outdated_cron_jobs().map(|text| Problem::new(Kind::CronJobsOutdated, text)));
+        all.extend(self.outdated_policy().into_iter().chain(self.harmful_hook()));
         all.extend(self.overdue_backups(now));
         all.extend(self.ledger_error().map(|error| Problem::quoting(Kind::LedgerUnreadable, error)));
         all.extend(self.missing_guard());
@@ -124,6 +125,18 @@ impl SetSummary {
         Some(Problem::quoting(Kind::NotGuarded, self.because()).with_facts(facts))
     }
 
+    fn outdated_policy(&self) -> Option<Problem> {
+        let outdated = self.outdated_policy.as_ref()?;
+        Some(Problem::quoting(Kind::PolicyOutdated, outdated.to_string()))
+    }
+
+    fn harmful_hook(&self) -> Option<Problem> {
+        let harm = self.guard.harmful_hook.as_ref()?;
+        let remedy =
+            format!("Restart them with `kubectl -n {} rollout restart statefulset {}`", self.namespace.name, self.name());
+        Some(Problem::quoting(Kind::HookHarmful, format!("{harm}. {remedy}")).with_facts(harm).with_remedy(&remedy))
+    }
+
     /// The names of the pods that report a finding.
     pub(super) fn pods_of(&self, reported: &Reported) -> Vec<String> {
         reported.pods.iter().map(|ordinal| self.pod_name(*ordinal)).collect()
@@ -151,7 +164,7 @@ impl SetSummary {
 
     /// The annotation stays if a user gives the restore up, so it counts only while the first pod is missing.
     fn unfinished_restore(&self) -> Option<String> {
-        let first = crate::names::pod(self.name(), self.object.first_ordinal());
+        let first = guardian_objects::names::pod(self.name(), self.object.first_ordinal());
         let has_first_pod = self.pods.iter().any(|pod| pod.name == first);
         if has_first_pod { None } else { self.restoring.map(Restoring::explanation) }
     }
@@ -164,7 +177,7 @@ impl SetSummary {
         self.is_in_first_restart.then(|| {
             let left = match set.replicas().saturating_sub(set.updated_replicas()) {
                 0 => String::new(),
-                count => format!(", with {} left, and updates stop there", crate::quantity::counted(count, "pod")),
+                count => format!(", with {} left, and updates stop there", guardian_objects::quantity::counted(count, "pod")),
             };
             format!(
                 "the {which} has not ended{left}. Unless it is running, continue it with `guardian {command} -n {namespace} {}`",
@@ -176,7 +189,7 @@ impl SetSummary {
     /// The annotation that allows a change of the data, once all pods run with the image that it names.
     fn forgotten_allowance(&self) -> Option<String> {
         let set = &self.object;
-        let key = crate::names::ALLOW_DATA_CHANGE;
+        let key = guardian_objects::names::ALLOW_DATA_CHANGE;
         let is_done =
             set.is_observed() && set.replicas() > 0 && set.updated_replicas().min(set.ready_replicas()) >= set.replicas();
         if !is_done || self.in_force().is_none() {

@@ -3,14 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::backup::postgres::placeholder::Restoring;
-use crate::copy::FirstPod;
-use crate::gitops::{Advice, GitOps};
-use crate::guard_status::{GuardStatus, State};
-use crate::ledger::{Hold, Record, Snapshot};
-use crate::names;
-use crate::policy::Target;
-use guardian_objects::{Object, StatefulSet};
+use guardian_objects::gitops::{Advice, GitOps};
+use guardian_objects::{Object, StatefulSet, names};
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
@@ -18,6 +12,11 @@ use super::ledger::StoredLedger;
 use super::namespace::Namespace;
 use super::pod::PodSummary;
 use super::policies::Policies;
+use crate::backup::postgres::placeholder::Restoring;
+use crate::copy::FirstPod;
+use crate::guard_status::{GuardStatus, State};
+use crate::ledger::{Hold, Record, Snapshot};
+use crate::policy::{Outdated, Target};
 
 /// What `guardian status`, the notifications and the dashboard show of a StatefulSet.
 #[derive(Clone, Debug)]
@@ -50,6 +49,8 @@ pub struct SetSummary {
     pub(super) takes_restored_files: bool,
     /// Whether `restore dump` refuses `--replace` with its policy.
     pub(super) cannot_replace: bool,
+    /// Why its policy gets no fixes.
+    pub(super) outdated_policy: Option<Outdated>,
     /// The restore to a moment that has begun, and has not ended.
     pub(super) restoring: Option<Restoring>,
     /// The role that one of its pods should have.
@@ -122,6 +123,7 @@ impl SetSummary {
             role: policy.and_then(|policy| policies.moved_role(&namespace.name, policy)).map(str::to_owned),
             updated: policy.and_then(|policy| policies.updated(&namespace.name, policy)),
             cannot_replace: policy.is_some_and(|policy| policies.cannot_replace(&namespace.name, policy)),
+            outdated_policy: policy.and_then(|policy| policies.outdated(&namespace.name, policy)),
             suits_guard: policy.is_some_and(|policy| policies.suits_guard(&namespace.name, policy)),
             pods: pods.get(set.uid()).cloned().unwrap_or_default(),
             claim_templates: set.claim_templates().iter().map(|template| template.name().to_owned()).collect(),

@@ -142,7 +142,7 @@ impl VolumeUse {
     /// The percentage of the bytes that are used.
     #[must_use]
     pub fn percent(&self) -> u64 {
-        crate::quantity::percent(self.used, self.size)
+        guardian_objects::quantity::percent(self.used, self.size)
     }
 
     /// The bytes that are left.
@@ -162,7 +162,7 @@ impl MemoryUse {
     /// The percentage of the limit that is used.
     #[must_use]
     pub fn percent(&self) -> u64 {
-        crate::quantity::percent(self.used, self.limit)
+        guardian_objects::quantity::percent(self.used, self.limit)
     }
 }
 

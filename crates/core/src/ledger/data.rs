@@ -26,7 +26,7 @@ pub struct KnownData {
     /// The data is gone, and nobody has restored it or accepted that.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub loss: Option<DataLoss>,
-    /// Sentences that say where the lost data may still be. They are not in `loss`, because earlier releases drop its unknown fields.
+    /// Sentences that say where the lost data may still be.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub elsewhere: Vec<String>,
     /// The data of each member by ordinal, if they share no identity.

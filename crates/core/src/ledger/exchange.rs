@@ -54,7 +54,7 @@ pub struct Exchange {
     /// When the new data was opened to clients.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub opened: Option<Timestamp>,
-    /// The volumes of the pod template that have no data of the database, and stay as they are.
+    /// In an exchange without `data_folders`: the volumes that have no data of the database, and stay as they are.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub without: Vec<String>,
     /// The warnings of the task `dump` that the user has accepted. Version 0.2.0 also has its sentences about changed tables here.

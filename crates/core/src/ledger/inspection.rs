@@ -117,7 +117,7 @@ impl Reported {
     /// The finding with the names of its pods.
     #[must_use]
     pub fn describe(&self, set: &str) -> String {
-        let pods: Vec<String> = self.pods.iter().map(|ordinal| crate::names::pod(set, *ordinal)).collect();
+        let pods: Vec<String> = self.pods.iter().map(|ordinal| guardian_objects::names::pod(set, *ordinal)).collect();
         format!("{}: {}", pods.join(", "), self.text)
     }
 }

@@ -1,13 +1,13 @@
 //! Data that is lost sooner than its owner may think.
 
 use guardian_objects::EnvVar;
+use guardian_objects::retention::{self, ShortLived};
 
 use super::stopping::runs;
 use crate::checks::objects::{Finding, Guarded, Objects, Subject, as_shell, in_container};
 use crate::checks::ordering::pods;
 use crate::checks::rule::{BLIND_INIT, CLAIMS_DELETED, DATA_ON_EMPTY_DIR, FIRST_POD_LEADS, JOIN_TOO_LATE, REINIT_WITHOUT_ROLE};
 use crate::policy::{Hook, OnFailure, Policy};
-use crate::retention::{self, ShortLived};
 
 pub(super) fn check(set: &Guarded<'_>) -> impl Iterator<Item = Finding> {
     data_on_empty_dir(set).into_iter().chain(claims_deleted(set)).chain(blind_init(set))

@@ -24,10 +24,7 @@ pub(super) fn check(set: &Guarded<'_>, objects: &Objects<'_>) -> Option<Finding>
             format!("{who} of StatefulSet {} uses DNS names of pods, but its Service {wanted} is not headless", set.name);
         return find(SERVICE_NOT_HEADLESS, message);
     }
-    let finds_unready_pods = |(engine, version): (&str, usize)| {
-        Engine::find(engine)
-            .is_some_and(|it| it.is_basic() || it.card.finds_unready_pods_since.is_some_and(|since| version >= since))
-    };
+    let finds_unready_pods = |engine: &Engine| engine.is_basic() || engine.card.finds_unready_pods;
     let publishes = service.publishes_not_ready_addresses();
     if publishes || set.policy.and_then(Policy::engine).is_some_and(finds_unready_pods) {
         return None;

@@ -1,10 +1,11 @@
 //! The policies themselves, and which StatefulSets they guard.
 
+use guardian_objects::names;
+
 use super::{data, network, variables};
 use crate::checks::engine;
 use crate::checks::objects::{Finding, Guarded, Objects, Subject};
 use crate::checks::rule::{DOUBTFUL_POLICY, NOT_GUARDED, OPT_OUT_IN_VAIN, POLICY_SELECTS_NOTHING, POLICY_WITHOUT_SELECTOR};
-use crate::names;
 use crate::policy::{Collect, Labels, Policy, Program, Selector, opt_out};
 
 pub(super) fn check(objects: &Objects<'_>) -> Vec<Finding> {

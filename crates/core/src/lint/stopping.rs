@@ -1,6 +1,6 @@
 //! What runs when a pod stops: the policy's hook, the user's own handler, and the time for both.
 
-use guardian_objects::Handler;
+use guardian_objects::{Handler, names};
 
 use crate::admission::stop_seconds;
 use crate::checks::objects::{Finding, Guarded, as_shell, in_container};
@@ -8,7 +8,6 @@ use crate::checks::rule::{
     DEFAULT_GRACE_STAYS, GRACE_UNDER_PRE_STOP, OWN_PRE_STOP_STAYS, PRE_STOP_ENDS_SERVER, PRE_STOP_LEAVES_CLUSTER,
 };
 use crate::guard_status;
-use crate::names;
 use crate::policy::{OwnPreStop, Policy};
 
 const GRACE: &str = "terminationGracePeriodSeconds";

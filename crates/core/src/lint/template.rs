@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use guardian_objects::{Container, Mount, Probe, Resources};
+use guardian_objects::{Container, Mount, Probe, Resources, names};
 
 use super::{readable, stopping};
 use crate::admission::{Reason, patience, ready_within};
@@ -12,7 +12,6 @@ use crate::checks::rule::{
     RESERVED_NAME, RESERVED_PRIORITY_CLASS, RESIZE_OF_NO_USE, SEVERAL_POLICIES, STAYS_UNGUARDED,
 };
 use crate::lifecycle::{ContainerSpec, obstacles};
-use crate::names;
 use crate::policy::{Action, Condition, HookKind, InitOrder, Policy};
 
 /// `classes` are the names of the given PriorityClasses.

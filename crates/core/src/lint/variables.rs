@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use guardian_hook::protocol::FACTS;
+use guardian_objects::names::{ALLOW_DATA_CHANGE_VARIABLE, DATA_FOLDER_VARIABLE};
 
 use crate::backup::inventory::{DIGESTS_VARIABLE, PROPERTIES_VARIABLE};
 use crate::backup::loading::{DATABASE_VARIABLE, REPLACE_VARIABLE};
@@ -10,7 +11,6 @@ use crate::checks::objects::{Finding, Objects, Subject};
 use crate::checks::rule::MISSING_VARIABLE;
 use crate::dump_source::AS_IT_IS_VARIABLE;
 use crate::exchange::migration::{FILE_VARIABLE, HIDDEN_VARIABLE, MIGRATION_VARIABLE};
-use crate::names::{ALLOW_DATA_CHANGE_VARIABLE, DATA_FOLDER_VARIABLE};
 use crate::policy::{HookKind, Policy, Program, StartedBy, nearest};
 
 const PREFIX: &str = "GUARDIAN_";
@@ -67,7 +67,7 @@ pub(super) fn check(policy: &Policy, subject: Subject, objects: &Objects<'_>) ->
 fn given(path: &str) -> Vec<&'static str> {
     let by = path.strip_prefix("hooks.").and_then(HookKind::find).map(|terms| terms.by);
     if path == "reserve" {
-        PLACE.into_iter().chain([crate::names::REMOVE_RESERVE_VARIABLE]).collect()
+        PLACE.into_iter().chain([guardian_objects::names::REMOVE_RESERVE_VARIABLE]).collect()
     } else if ["identity", "inspect"].contains(&path) {
         PLACE.into_iter().chain([crate::persistence::VARIABLE]).collect()
     } else if ["role", "writes", "monitor", "hooks.position.alive"].contains(&path) || path.starts_with("metrics.") {

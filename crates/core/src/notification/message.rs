@@ -1,8 +1,9 @@
 //! Puts reports into messages that every chat accepts.
 
+use guardian_objects::quantity::counted;
+
 use super::format::{Change, Format, Message};
 use super::tracked::{Effect, Key};
-use crate::quantity::counted;
 
 /// The most bytes of a message's text. Discord has the lowest limit, which is 2,000 characters.
 const MOST_BYTES: usize = 1900;

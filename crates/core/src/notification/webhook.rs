@@ -1,10 +1,10 @@
 //! Whether the API server reaches the webhook. Without it, no refusal protects a database.
 
 use guardian_objects::WebhookRefusal;
+use guardian_objects::names::POLICY_WEBHOOK;
 use jiff::Timestamp;
 
 use super::observed::{Absence, Observed};
-use crate::names::POLICY_WEBHOOK;
 use crate::problem::{Kind, Problem};
 
 pub(super) const REMEDY: &str =

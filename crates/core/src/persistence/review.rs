@@ -32,7 +32,7 @@ pub fn is_needed(policy: &Policy, preflight: &Program) -> bool {
 /// Whether a policy's `preflight` only warns of data that is on no volume.
 #[must_use]
 pub fn may_be_cache(policy: &Policy) -> bool {
-    policy.cache || policy.engine().is_some_and(|(name, _)| name.starts_with("redis") || name.starts_with("nats"))
+    policy.cache || policy.engine().is_some_and(|engine| engine.name.starts_with("redis") || engine.name.starts_with("nats"))
 }
 
 /// What [`PROBE`] has printed.

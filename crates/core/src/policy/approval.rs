@@ -1,6 +1,6 @@
 //! Approvals: contents of policies whose author may run commands in the pods of the namespace.
 //!
-//! They are kept in the ConfigMap [`names::APPROVALS`](crate::names::APPROVALS) of the guardian's namespace, one key each:
+//! They are kept in the ConfigMap [`names::APPROVALS`](guardian_objects::names::APPROVALS) of the guardian's namespace, one key each:
 //! `NAMESPACE.DIGEST`. Only the key counts. Its value says who approved it and when, which is for people and for removing old entries.
 
 use std::collections::{BTreeMap, BTreeSet};

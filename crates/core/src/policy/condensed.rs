@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
+use guardian_objects::names::POLICY_KEY;
 use guardian_policy_text::functions::{self, Part};
 use guardian_policy_text::shared;
-
-use crate::names::POLICY_KEY;
 
 /// The keys of a policy's ConfigMap as one text. A script has a comment in the place of the functions that it shares.
 #[must_use]
@@ -71,7 +70,7 @@ mod tests {
     #[test]
     fn no_line_of_a_built_in_policy_is_lost() {
         for engine in Engine::all() {
-            let data = engine.data(engine.card.versions.len()).unwrap();
+            let data = engine.data();
             let text = condensed(data);
             let shown: std::collections::BTreeSet<&str> = text.lines().collect();
             let data = shared::pasted_into_all(data);

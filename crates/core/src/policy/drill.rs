@@ -34,8 +34,9 @@ impl Drill {
 
 #[cfg(test)]
 mod tests {
+    use guardian_objects::names::POLICY_KEY;
+
     use super::*;
-    use crate::names::POLICY_KEY;
     use crate::policy::{API_VERSION, Invalid, KIND, parse};
 
     fn commands(keys: &str) -> Result<Option<Drill>, Invalid> {
@@ -44,7 +45,7 @@ mod tests {
     }
 
     #[test]
-    fn a_first_version_gets_the_commands_of_the_newest_one_with_its_own_values() {
+    fn a_first_text_gets_the_present_commands_with_its_own_values() {
         let of = |version| commands(&format!("from: kafka@{version}\nwith: {{dataFolder: /logs}}")).unwrap().unwrap();
         assert_eq!(of(1), of(2));
         assert_eq!(of(1).env["DATA_FOLDER"], "/logs");
@@ -52,7 +53,7 @@ mod tests {
 
     #[test]
     fn a_policy_can_do_without_commands_but_not_without_a_way_to_write() {
-        assert_eq!(commands("from: etcd@2\nwithout: [drill]").unwrap(), None);
+        assert_eq!(commands("from: etcd\nwithout: [drill]").unwrap(), None);
         let error = commands("drill: {list: {command: [list]}}").unwrap_err().to_string();
         assert!(error.contains("`write` or `session`"), "{error}");
     }

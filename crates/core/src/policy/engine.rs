@@ -3,30 +3,27 @@
 //! | file | what |
 //! |---|---|
 //! | `engines/NAME/engine.yaml` | its [`Card`] |
-//! | `engines/NAME/policy.yaml` and `scripts/` | the sources from which it generates the newest version of the policy |
-//! | `engines/NAME/released/N.yaml.gz` | each released version. It never changes: approvals and pod templates depend on its text |
+//! | `engines/NAME/policy.yaml` and `scripts/` | the sources from which it generates the policy |
 //! | `examples/NAME/statefulset.yaml` | a StatefulSet for it |
 
 mod card;
 mod description;
-mod manifest;
 
-use std::collections::BTreeMap;
-use std::sync::LazyLock;
+use std::sync::{LazyLock, OnceLock};
 
-pub use card::{Card, Kind, Level, Need, Setting, Version};
+pub use card::{Card, Kind, Level, Need, Setting};
 pub use description::{DefaultFolder, Description, Durability, Logic, Releases, Signs, WithoutShell};
-use guardian_policy_text::shared::SharedFunctions;
-use manifest::{Manifest, Packed};
+use guardian_objects::names::POLICY_KEY;
+use guardian_policy_text::manifest;
 
-use crate::names::POLICY_KEY;
+use super::Data;
 
 /// The files of an engine, as `build.rs` lists them.
 struct Folder {
     name: &'static str,
     card: &'static str,
     set: &'static str,
-    policies: &'static [Packed],
+    packed: &'static [u8],
 }
 
 static FOLDERS: &[Folder] = include!(concat!(env!("OUT_DIR"), "/engines.rs"));
@@ -40,8 +37,10 @@ pub struct Engine {
     pub card: Card,
     /// The manifests of its example.
     pub set: &'static str,
-    /// Each version of its policy.
-    policies: Vec<Manifest>,
+    /// The manifest of its policy. It is unpacked when it is first used.
+    packed: &'static [u8],
+    manifest: OnceLock<String>,
+    data: OnceLock<Data>,
 }
 
 impl Engine {
@@ -59,33 +58,21 @@ impl Engine {
         Self::all().iter().find(|engine| engine.name == name)
     }
 
-    /// The name and version of the policy of which `data` has more than half of the scripts unchanged. Of several, it is the one with
-    /// the most, and then the newest.
-    pub(super) fn with_scripts_of(data: &BTreeMap<String, String>) -> Option<(&'static str, usize)> {
-        let versions =
-            Self::all().iter().flat_map(|engine| (1..).zip(&engine.policies).map(|(n, policy)| (engine.name, n, policy)));
-        let matches = versions.filter(|(_, _, policy)| policy.may_be_mostly_in(data)).filter_map(|(name, version, policy)| {
-            let scripts = || policy.data().iter().filter(|(key, _)| *key != POLICY_KEY);
-            let same = scripts().filter(|(key, text)| data.get(*key) == Some(text)).count();
-            (same * 2 > scripts().count()).then_some((same, version, name))
-        });
-        matches.max().map(|(_, version, name)| (name, version))
-    }
-
-    /// The newest version that has all these scripts, by name and text.
-    #[must_use]
-    pub fn version_with(&self, scripts: &[(&str, &str)]) -> Option<usize> {
-        let has = |data: &BTreeMap<String, String>| {
-            let shared = SharedFunctions::of(data).unwrap_or_default();
-            let whole = |name: &str| data.get(name).map(|stored| shared.pieces(stored).collect::<String>());
-            scripts.iter().all(|(name, text)| whole(name).as_deref() == Some(*text))
-        };
-        (1..=self.policies.len()).rfind(|version| self.data(*version).is_some_and(has))
+    /// The names of all engines, for a message.
+    pub(super) fn listed() -> String {
+        Vec::from_iter(Self::all().iter().map(|engine| engine.name)).join(", ")
     }
 
     fn read(folder: &Folder) -> Option<Self> {
-        let policies = folder.policies.iter().map(Manifest::new).collect();
-        Some(Self { name: folder.name, card: serde_saphyr::from_str(folder.card).ok()?, set: folder.set, policies })
+        let Folder { name, card, set, packed } = *folder;
+        Some(Self {
+            name,
+            card: serde_saphyr::from_str(card).ok()?,
+            set,
+            packed,
+            manifest: OnceLock::new(),
+            data: OnceLock::new(),
+        })
     }
 
     /// Whether it leaves creation, membership and election to the chart.
@@ -94,31 +81,26 @@ impl Engine {
         self.card.level == Level::Basic
     }
 
-    /// Its newest version, as `from` names it.
-    #[must_use]
-    pub fn newest(&self) -> String {
-        format!("{}@{}", self.name, self.policies.len())
-    }
-
-    /// The manifest of its newest version with all scripts, for the StatefulSet of its example.
+    /// The manifest of its policy with all scripts, for the StatefulSet of its example.
     #[must_use]
     pub fn example(&self) -> &str {
-        self.policies.last().map_or("", Manifest::text)
+        // The build has packed these bytes, so unpacking cannot fail.
+        self.manifest.get_or_init(|| manifest::unpack(self.packed).unwrap_or_default())
     }
 
-    /// Whether a version has a script with this name.
-    pub(crate) fn has_script(&self, version: usize, name: &str) -> bool {
-        version.checked_sub(1).and_then(|index| self.policies.get(index)).is_some_and(|policy| policy.has_script(name))
+    /// The `data` of that manifest.
+    pub(crate) fn data(&self) -> &Data {
+        self.data.get_or_init(|| manifest::data(self.example()))
     }
 
-    /// Whether a version has the task `dump`.
-    pub(crate) fn has_dumps(&self, version: usize) -> bool {
-        self.data(version).and_then(|data| data.get(POLICY_KEY)).is_some_and(|policy| policy.contains("\n  dump:"))
+    /// Whether the text of its policy, without the scripts, contains these words.
+    pub(crate) fn policy_contains(&self, words: &str) -> bool {
+        self.data().get(POLICY_KEY).is_some_and(|policy| policy.contains(words))
     }
 
-    /// The `data` of the ConfigMap of a version.
-    pub(crate) fn data(&self, version: usize) -> Option<&BTreeMap<String, String>> {
-        Some(self.policies.get(version.checked_sub(1)?)?.data())
+    /// Whether its policy has the task `dump`.
+    pub(crate) fn has_dumps(&self) -> bool {
+        self.policy_contains("\n  dump:")
     }
 }
 
@@ -127,11 +109,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_card_can_be_read_and_has_each_version() {
+    fn each_card_can_be_read() {
         for folder in FOLDERS {
-            let card: Card = serde_saphyr::from_str(folder.card).unwrap_or_else(|error| panic!("{}: {error}", folder.name));
-            assert_eq!(card.versions.len(), folder.policies.len(), "{}", folder.name);
-            assert!(card.versions.iter().skip(1).all(|version| !version.corrects.is_empty()), "{}", folder.name);
+            serde_saphyr::from_str::<Card>(folder.card).unwrap_or_else(|error| panic!("{}: {error}", folder.name));
         }
     }
 }

@@ -32,6 +32,8 @@ pub struct Hook {
     pub parallel: bool,
     /// For `rejoin`: whether it also runs at the starts that `join` would handle, if the policy had that hook.
     pub first_start: bool,
+    /// For `init`: whether it only checks the data, so that the pod starts if it times out or cannot be run.
+    pub only_checks: bool,
     /// Additional environment variables.
     pub env: BTreeMap<String, String>,
     /// For `init` and `preStop`: how long it waits for what only the controller knows; `Duration::MAX`: until the controller answers, `None`: the default.
@@ -229,7 +231,7 @@ impl Hook {
                 OnFailure::Block => protocol::OnFailure::Block,
                 OnFailure::Continue | OnFailure::Recreate | OnFailure::Reinit => protocol::OnFailure::Continue,
             },
-            only_checks: false,
+            only_checks: self.only_checks,
         }
     }
 }

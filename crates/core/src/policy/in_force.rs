@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::approval::Approvals;
+use super::checksum;
 use super::limits::MAX_WAITING_BYTES;
-use super::parse::digest;
 use super::problem::{Invalid, PolicyError, Problem};
 use super::{Policy, parse};
 
@@ -30,6 +30,8 @@ pub struct Revisions {
     pub stored: Result<Arc<Policy>, String>,
     /// The revision in force.
     pub in_force: Option<Arc<Policy>>,
+    /// The checksum of the stored ConfigMap. Its digest is not enough: a numbered policy shares that with a copy of its text.
+    checksum: String,
 }
 
 impl Revisions {
@@ -54,7 +56,8 @@ impl Policies {
     /// If it is invalid. This is remembered, too.
     pub fn put(&mut self, namespace: &str, name: &str, data: &BTreeMap<String, String>) -> Result<(), Invalid> {
         let known = self.stored.get(namespace).and_then(|of_namespace| of_namespace.get(name));
-        if known.and_then(|known| known.stored.as_ref().ok()).is_some_and(|policy| policy.digest == digest(data)) {
+        let checksum = checksum(data);
+        if known.is_some_and(|known| known.stored.is_ok() && known.checksum == checksum) {
             return Ok(());
         }
         let before = self.stored.get_mut(namespace).and_then(|of_namespace| of_namespace.remove(name));
@@ -64,7 +67,7 @@ impl Policies {
             if fits { Ok(policy) } else { Err(PolicyError::of_map(Problem::TooManyWaiting).into()) }
         });
         let stored = parsed.as_ref().map(|policy| Arc::new(policy.clone())).map_err(ToString::to_string);
-        let mut revisions = Revisions { stored, in_force: before.and_then(|before| before.in_force) };
+        let mut revisions = Revisions { stored, in_force: before.and_then(|before| before.in_force), checksum };
         revisions.settle(namespace, self.approvals.as_ref());
         self.stored.entry(namespace.to_owned()).or_default().insert(name.to_owned(), revisions);
         parsed.map(drop)
@@ -184,8 +187,9 @@ impl Policies {
 
 #[cfg(test)]
 mod tests {
+    use guardian_objects::names::POLICY_KEY;
+
     use super::*;
-    use crate::names::POLICY_KEY;
 
     /// The data of a policy with this content; only `0` is invalid.
     fn data(content: char) -> BTreeMap<String, String> {

@@ -8,7 +8,7 @@ pub const API_VERSION: &str = "stateful-guardian.io/v1alpha1";
 pub const KIND: &str = "GuardianPolicy";
 
 /// Maximum bytes of a policy ConfigMap, keys and values together: a quarter of the API server's limit for a ConfigMap (1 MiB). So a
-/// watch of one policy in each of 1,000 namespaces receives at most 256 MiB.
+/// watch of one policy in each of 1,000 namespaces receives at most 256 MiB. What `from` stands for does not count.
 pub const MAX_POLICY_BYTES: usize = 256 * 1024;
 /// Maximum bytes of all policies together that are not approved. Without this limit, a user who may create ConfigMaps in any namespace,
 /// enabled or not, could fill the memory of webhook and controller. It is enough for 64 of the largest policies, or for thousands of usual ones.

@@ -9,9 +9,11 @@
 //! | `drill` | the commands of `guardian drill` |
 //! | `limits`, `problem` | limits and defaults, and everything that can be wrong, with the messages |
 //! | `yaml`, `schema`, `written`, `parse` | text to typed document, the types of that document with their JSON Schema, document to [`Policy`] |
-//! | `engine`, `from` | the policies that come with the guardian, and how one that names them is written out |
+//! | `engine`, `from`, `origin` | the policies that come with the guardian, how one that names them is written out, and what a policy has of them |
+//! | `present` | what a policy takes from the present text of its engine |
+//! | `resolve` | from the user's ConfigMap to a [`Policy`] and its digest |
 //! | `condensed` | a policy as a text to read |
-//! | `newest` | the newest built-in tasks, which a restore runs for every version |
+//! | `numbered`, `released` | the numbered texts of the releases up to 0.4.0, and the policies and copies of them that users have stored |
 //! | `approval`, `in_force` | which contents are approved, and which revision of each policy is in force |
 //! | `opt_out` | how a StatefulSet is excluded |
 //! | `programs`, `template_revision` | all programs of a policy, and a digest of what it writes into pod templates |
@@ -25,12 +27,16 @@ mod hook;
 mod hooks;
 mod in_force;
 mod limits;
-mod newest;
+mod numbered;
 pub mod opt_out;
+mod origin;
 mod parse;
 mod parts;
+mod present;
 mod problem;
 mod programs;
+mod released;
+mod resolve;
 mod rule;
 mod schema;
 mod selector;
@@ -49,30 +55,39 @@ pub use approval::{Approval, Approvals, Full};
 pub use condensed::condensed;
 pub use drill::Drill;
 pub use engine::{
-    Card, DefaultFolder, Description, Durability, Engine, Kind, Level, Logic, Need, Releases, Setting, Signs, Version,
-    WithoutShell,
+    Card, DefaultFolder, Description, Durability, Engine, Kind, Level, Logic, Need, Releases, Setting, Signs, WithoutShell,
 };
-pub use from::Origin;
 pub use guardian_hook::metric::MetricKind;
 pub use guardian_hook::protocol::{Monitor, Program};
-use guardian_objects::StatefulSet;
+pub use guardian_objects::quantity::Resource;
+use guardian_objects::{StatefulSet, names, sha256};
 pub use hook::{FailoverTerms, FreezeHold, Hook, Loss, OnFailure, Probe, Schedule, Target, Task, When};
 pub use hooks::{HookKind, Hooks, StartedBy};
 pub use in_force::{ByNamespace, Policies, Revisions};
 pub use limits::*;
-pub use parse::{digest, duration, parse, written_out};
+pub use origin::Origin;
+pub use parse::duration;
 pub use parts::{
     Collect, Deletion, Group, InitOrder, Inject, Metric, OwnPreStop, Poll, Protect, Quorum, ReadyAfter, Role, Thresholds,
     Traffic, Update, Window,
 };
 pub use problem::{Invalid, PolicyError, Problem};
+#[cfg(test)]
+pub(crate) use released::tests::copy_by_0_4;
+pub use released::{Outdated, is_readable_by_0_4};
+pub use resolve::{digest, parse, written_out};
 pub use rule::{Action, Amount, Budget, Condition, Growth, LEAST_BYTES, Rule, Stride, Threshold, Until, Usage};
 pub use schema::json_schema;
 pub use selector::{Labels, Requirement, Selector};
 pub use yaml::nearest;
 
-use crate::names;
-pub use crate::quantity::Resource;
+/// The `data` of a policy's ConfigMap.
+pub type Data = BTreeMap<String, String>;
+
+/// Bytes of all keys and values.
+fn size(data: &Data) -> usize {
+    data.iter().map(|(key, value)| key.len() + value.len()).sum()
+}
 
 /// Parses a policy ConfigMap as the webhook does; `binary` are the keys of its `binaryData`.
 ///
@@ -92,18 +107,14 @@ pub fn parse_map<'k>(
 pub struct Policy {
     /// Name of its ConfigMap.
     pub name: String,
-    /// SHA-256 over all keys and values, in hexadecimal digits. Approvals refer to it.
+    /// The [`digest`] of its ConfigMap, to which approvals refer.
     pub digest: String,
     /// The first 16 digits of the digest: enough to distinguish revisions of a policy, and short enough to read.
     pub revision: String,
     /// Bytes of all keys and values, written out, and of the shared functions that were pasted into its scripts.
     pub size: usize,
-    /// Syntax in it that releases before 0.3.0 refuse, in words for a message.
-    pub new_syntax: Option<&'static str>,
-    /// What it is made from, if it says `from`.
+    /// The built-in policy that it names in `from`, or of which it is a copy.
     pub origin: Option<Origin>,
-    /// The name and version of the built-in policy from which most of its scripts are, with `from` or as a copy.
-    pub built_in: Option<(&'static str, usize)>,
     /// Selects the StatefulSets of its namespace that it guards.
     pub selector: Selector,
     /// The names of the StatefulSets to which that is limited, unless this is empty.
@@ -196,52 +207,10 @@ impl Policy {
         Some(TakeOver { hook, fence: self.hooks.fence.as_ref()?, role: self.role.as_deref()?, terms: hook.terms.as_deref()? })
     }
 
-    /// The name and version of the built-in policy that it is, or copies.
-    #[must_use]
-    pub fn engine(&self) -> Option<(&'static str, usize)> {
-        self.origin.as_ref().map(|origin| (origin.engine, origin.version)).or(self.built_in)
-    }
-
-    /// Whether it is, or copies, a built-in policy that leaves the cluster to the chart.
-    #[must_use]
-    pub fn is_basic(&self) -> bool {
-        self.engine().and_then(|(engine, _)| Engine::find(engine)).is_some_and(Engine::is_basic)
-    }
-
     /// Whether a hook may create or copy the data before the server starts. The `init` of a basic policy only looks at it.
     #[must_use]
     pub fn prepares_data(&self) -> bool {
         self.hooks.init.is_some() && !self.is_basic()
-    }
-
-    /// A warning if it is, or copies, a version of a built-in policy that can lose data or leak a password.
-    #[must_use]
-    pub fn harm(&self) -> Option<String> {
-        let (name, version) = self.engine()?;
-        let engine = Engine::find(name)?;
-        let harm = engine.card.versions.get(version.checked_sub(1)?)?.harm.as_ref()?;
-        let newest = engine.newest();
-        Some(if self.tasks.contains_key(tasks::DUMP) {
-            // A CronJob keeps its image, and that guardian does not know a newer version.
-            format!("{name}@{version} {harm}: repeat `guardian backup schedule`, then write `from: {newest}`")
-        } else {
-            format!("{name}@{version} {harm}: write `from: {newest}`, then restart the pods")
-        })
-    }
-
-    /// The commands of `guardian drill`. The first versions of the built-in policies have none, so they get those of the newest version.
-    #[must_use]
-    pub fn drill_commands(&self) -> Option<Drill> {
-        if let Some(own) = &self.drill {
-            return Some(Drill::clone(own));
-        }
-        let (name, version) = self.engine()?;
-        let engine = Engine::find(name).filter(|_| version == 1)?;
-        let newest = parse(&self.name, engine.data(engine.card.versions.len())?).ok()?;
-        let mut drill = Drill::clone(newest.drill.as_deref()?);
-        let values = self.origin.iter().flat_map(|origin| &origin.with);
-        drill.env.extend(values.filter_map(|(key, value)| Some((engine.card.with.get(key)?.variable.clone(), value.clone()))));
-        Some(drill)
     }
 
     /// Its name and revision, for the audit trail.
@@ -365,4 +334,9 @@ impl Policy {
     ) -> Option<(&'p Policy, Vec<&'p str>)> {
         Self::choose(policies, set.name(), &set.labels(), &set.annotations())
     }
+}
+
+/// Keys and values are separated by bytes that never occur in UTF-8, so different contents have different checksums.
+fn checksum(data: &Data) -> String {
+    sha256::digits(data.iter().flat_map(|(key, value)| [key.as_bytes(), &[0xff], value.as_bytes(), &[0xfe]]), 32)
 }

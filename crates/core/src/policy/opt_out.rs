@@ -1,7 +1,8 @@
 //! How a StatefulSet is excluded from all policies: by its annotation [`names::INJECT`].
 
+use guardian_objects::names;
+
 use super::Labels;
-use crate::names;
 
 /// What YAML and people write for `false`.
 const FALSE: [&str; 6] = ["false", "no", "off", "n", "0", "disabled"];

@@ -1,4 +1,4 @@
-//! Parses the data of a ConfigMap into a [`Policy`], or lists everything that is wrong with it.
+//! Parses a ConfigMap that has the whole policy, without `from`, into a [`Policy`], or lists everything that is wrong with it.
 //!
 //! `hooks`, `failover`, `rules`, `volumes`, `drill` and `runtime` (role, metrics, traffic, updates) check those parts; `program`, `cron` and `scalars` the values in them.
 
@@ -15,57 +15,23 @@ mod volumes;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use guardian_objects::names::POLICY_KEY;
 use guardian_policy_text::shared::SharedFunctions;
 pub use scalars::duration;
 use serde_saphyr::Location;
 
-use super::from::WrittenOut;
 use super::hook::{Hook, When};
 use super::hooks::{Hooks, WrittenHooks};
-use super::limits::{API_VERSION, EVICTIONS_WAIT, KIND, MAX_POLICY_BYTES, MAX_TIMEOUT, READY_WITHIN};
+use super::limits::{API_VERSION, EVICTIONS_WAIT, KIND, MAX_TIMEOUT, READY_WITHIN};
 use super::parts::{Group, Inject, Metric, Protect};
 use super::problem::{Invalid, PolicyError, Problem};
 use super::schema::{self, Document, Operator};
 use super::selector::{Requirement, Selector};
 use super::written::value::Spanned;
-use super::{Engine, Policy, yaml};
-use crate::names::POLICY_KEY;
-use crate::sha256;
+use super::{Engine, Origin, Policy, size, yaml};
 
-/// Parses the `data` of the policy ConfigMap `name`.
-///
-/// # Errors
-/// Every problem found, with its position. A text that is not valid YAML or has unknown keys or wrong types
-/// gives exactly one.
-pub fn parse(name: &str, data: &BTreeMap<String, String>) -> Result<Policy, Invalid> {
-    let Some(long) = long_form(data)? else { return parse_long(name, data) };
-    let mut parsed = parse_long(name, &long.data);
-    let errors = match &mut parsed {
-        Ok(policy) => &mut policy.doubts,
-        Err(Invalid(errors)) => errors,
-    };
-    errors.iter_mut().for_each(|error| long.relocate(error));
-    errors.sort_by_key(|error| error.place);
-    parsed.map(|policy| Policy { origin: Some(long.origin), ..policy })
-}
-
-/// The `data` of a policy ConfigMap, with all that its `from` stands for.
-///
-/// # Errors
-/// If `from`, `with` or `without` is wrong.
-pub fn written_out(data: &BTreeMap<String, String>) -> Result<BTreeMap<String, String>, Invalid> {
-    Ok(long_form(data)?.map_or_else(|| data.clone(), |long| long.data))
-}
-
-fn long_form(data: &BTreeMap<String, String>) -> Result<Option<WrittenOut>, PolicyError> {
-    if size(data) > MAX_POLICY_BYTES { Ok(None) } else { WrittenOut::of(data) }
-}
-
-fn parse_long(name: &str, data: &BTreeMap<String, String>) -> Result<Policy, Invalid> {
-    let size = size(data);
-    if size > MAX_POLICY_BYTES {
-        return Err(PolicyError::of_map(Problem::TooLarge { size }).into());
-    }
+/// Parses the `data` of the policy ConfigMap `name`. The caller adds the digest, which is that of the user's own ConfigMap.
+pub(super) fn parse_whole(name: &str, data: &BTreeMap<String, String>) -> Result<Policy, Invalid> {
     let text = data.get(POLICY_KEY).ok_or_else(|| PolicyError::of_map(Problem::NoPolicyKey))?;
     let document = yaml::read(text)?;
     let mut check = Check {
@@ -83,33 +49,12 @@ fn parse_long(name: &str, data: &BTreeMap<String, String>) -> Result<Policy, Inv
     if check.errors.is_empty() { Ok(policy) } else { Err(Invalid(check.errors)) }
 }
 
-/// The functions that scripts may include, if the policy has `sharedFunctions`. A release that cannot paste them refuses that key,
-/// and so it never runs a script that lacks its functions.
+/// The functions that scripts may include, if the policy has `sharedFunctions`.
 fn shared_functions(document: &Document, data: &BTreeMap<String, String>) -> Result<Option<SharedFunctions>, PolicyError> {
     let Some(key) = document.shared_functions.as_ref().filter(|key| key.value) else { return Ok(None) };
     let place = yaml::place(key.referenced);
     let error = |invalid| PolicyError { place, path: "sharedFunctions".to_owned(), problem: Problem::SharedFunctions(invalid) };
     SharedFunctions::of(data).map(Some).map_err(error)
-}
-
-/// See [`Policy::new_syntax`].
-fn new_syntax(document: &Document) -> Option<&'static str> {
-    let mut conditions = document.rules.iter().flat_map(|rules| &rules.value).map(|rule| &rule.value.when.value);
-    let lacks_period =
-        |when: &schema::Condition| when.within.is_none() && when.times.as_ref().is_some_and(|times| times.value > 1);
-    let syntax = [
-        ("the key `monitor`", document.monitor.is_some()),
-        ("the key `reserve`", document.reserve.is_some()),
-        ("the key `warnAt`", document.warn_at.is_some()),
-        ("the key `sharedFunctions`", document.shared_functions.is_some()),
-        ("`times` without `within`", conditions.any(lacks_period)),
-    ];
-    syntax.into_iter().find_map(|(name, is_used)| is_used.then_some(name))
-}
-
-/// Bytes of all keys and values.
-fn size(data: &BTreeMap<String, String>) -> usize {
-    data.iter().map(|(key, value)| key.len() + value.len()).sum()
 }
 
 /// Checks what the types cannot express. Errors are collected, so that the author sees all of them at once.
@@ -173,18 +118,15 @@ impl Check<'_> {
                 }
             }
         }
-        let digest = digest_of_long(self.data);
-        let new_syntax = new_syntax(&document);
+        let copied = document.copy_of.as_ref().and_then(|name| self.engine(name));
         self.snapshots_by_rules(&document);
         self.metrics = self.metrics(document.metrics);
         let mut policy = Policy {
             name: name.to_owned(),
-            revision: digest.chars().take(16).collect(),
-            digest,
+            revision: String::new(),
+            digest: String::new(),
             size: size(self.data),
-            new_syntax,
             origin: None,
-            built_in: Engine::with_scripts_of(self.data),
             selector: document.selector.map(|s| self.selector(s)).unwrap_or_default(),
             sets: document.stateful_sets.map(|sets| self.set_names(sets)).unwrap_or_default(),
             group: document.group.map(|Spanned { value: group, .. }| Group {
@@ -219,12 +161,22 @@ impl Check<'_> {
         };
         policy.monitor = document.monitor.map(|monitor| Arc::new(self.monitor(monitor, &policy)));
         policy.size += self.pasted_bytes;
+        policy.origin = copied.map(|engine| Origin::of_copy(engine, &policy));
         self.pod_hooks(&policy.hooks);
         self.around_failover(&policy);
         ready_after.into_iter().for_each(|at| self.ready_after(at, &policy.hooks));
         policy.doubts = std::mem::take(&mut self.doubts);
         policy.doubts.sort_by_key(|doubt| doubt.place);
         policy
+    }
+
+    /// The built-in policy that `copyOf` names.
+    fn engine(&mut self, name: &Spanned<String>) -> Option<&'static Engine> {
+        let engine = Engine::find(&name.value);
+        if engine.is_none() {
+            self.error("copyOf", name.referenced, Problem::Variant { found: name.value.clone(), expected: Engine::listed() });
+        }
+        engine
     }
 
     /// Reports rules that run the task of a snapshot, which has no command.
@@ -363,17 +315,6 @@ impl Check<'_> {
     }
 }
 
-/// Digest of the `data` of a policy ConfigMap, valid or not, as 64 hexadecimal digits. With `from`, it is that of the [long form](written_out).
-#[must_use]
-pub fn digest(data: &BTreeMap<String, String>) -> String {
-    digest_of_long(long_form(data).ok().flatten().as_ref().map_or(data, |long| &long.data))
-}
-
-/// Keys and values are separated by bytes that never occur in UTF-8, so different contents have different digests.
-fn digest_of_long(data: &BTreeMap<String, String>) -> String {
-    sha256::digits(data.iter().flat_map(|(key, value)| [key.as_bytes(), &[0xff], value.as_bytes(), &[0xfe]]), 32)
-}
-
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
@@ -403,8 +344,8 @@ mod tests {
     fn the_policy_with_every_key_lacks_none() {
         let whole: Value = serde_saphyr::from_str(include_str!("testdata/whole.yaml")).unwrap();
         let schema = json_schema();
-        // These are written out before the text is read.
-        let mut keys = BTreeSet::from([".from", ".with", ".without"].map(str::to_owned));
+        // These are written out before the text is read, or belong to a built-in policy.
+        let mut keys = BTreeSet::from([".from", ".with", ".without", ".copyOf"].map(str::to_owned));
         used(&whole, &schema, "", &schema, &mut keys);
         let hook = schema["$defs"]["Hook"]["properties"].as_object().unwrap();
         let missing = |(name, of): (&str, &Value)| {

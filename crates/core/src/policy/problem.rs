@@ -3,10 +3,10 @@
 use std::fmt;
 use std::time::Duration;
 
+use guardian_objects::names::POLICY_KEY;
 use guardian_policy_text::shared;
 
 use super::limits::{MAX_FAILURES, MAX_METRICS, MAX_POLICY_BYTES, MAX_RETRIES, MAX_RULES, MAX_SCRIPT_BYTES, MAX_WAITING_BYTES};
-use crate::names::POLICY_KEY;
 use crate::reason::Start;
 
 /// Maximum number of errors in a message. Readers see no more than fits on a screen, and authors start with the first.
@@ -157,7 +157,9 @@ pub enum Problem {
         "{0} has a script for each backup task, so the key `backup.sh` of this ConfigMap would not run: remove it, or \
          write `script: backup.sh` in each of the tasks dump, load, verify and inventory that it has"
     )]
-    SplitBackupScript(String),
+    SplitBackupScript(&'static str),
+    #[error("a policy either names a built-in policy in `from`, or is a copy of one: remove one of the two keys")]
+    CopyWithFrom,
     #[error("write either `script` (a key of this ConfigMap) or `command` (an argument list), not both")]
     TwoPrograms,
     #[error("nothing to run: write `script` (a key of this ConfigMap) or `command` (an argument list)")]

@@ -1,7 +1,9 @@
 //! Lists every program that a policy can run, for people who are asked to approve it.
 
+use std::collections::BTreeMap;
+
 use super::hooks::{HOOKS, HookKind};
-use super::{Engine, Hooks, Policy, Probe, Program};
+use super::{Hooks, Policy, Probe, Program};
 
 impl Policy {
     /// Every program of the policy with its path, such as `hooks.rejoin` or `tasks.nightly`.
@@ -30,11 +32,15 @@ impl Policy {
         hooks.chain(probes).chain(monitor).filter(|(_, program, _)| self.is_own(program)).collect()
     }
 
-    /// Whether a program is not an unchanged script of the built-in policy.
-    #[must_use]
-    pub fn is_own(&self, program: &Program) -> bool {
-        let Program::Script { name, text } = program else { return true };
-        self.engine().and_then(|(engine, _)| Engine::find(engine)?.version_with(&[(name, text)])).is_none()
+    /// The text of each script that it runs, also in a drill, by the script's name.
+    pub(super) fn scripts(&self) -> BTreeMap<&str, &str> {
+        let drill = self.drill.iter().flat_map(|drill| drill.commands()).map(|(_, probe)| &probe.program);
+        let programs = self.programs().into_iter().map(|(_, program)| program).chain(drill);
+        let scripts = programs.filter_map(|program| match program {
+            Program::Script { name, text } => Some((name.as_str(), text.as_str())),
+            Program::Command(_) => None,
+        });
+        scripts.collect()
     }
 
     /// The programs that run at intervals, with their paths.
@@ -69,10 +75,10 @@ impl Hooks {
 mod tests {
     use std::collections::{BTreeMap, BTreeSet};
 
+    use guardian_objects::names::POLICY_KEY;
     use serde_json::Value;
 
     use super::*;
-    use crate::names::POLICY_KEY;
     use crate::policy::{json_schema, parse};
 
     /// A policy in which each command is its own path.

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use guardian_objects::quantity::Resource;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::quantity::Resource;
 use crate::reason;
 
 /// Takes actions while a condition holds.

@@ -35,12 +35,14 @@ pub(super) struct Document {
     /// `GuardianPolicy`
     #[schemars(extend("const" = KIND))]
     pub(super) kind: Spanned<String>,
-    /// [Built-in policy](databases.md#policies-that-come-with-the-guardian) to start from, such as `postgres@6`
+    /// [Built-in policy](databases.md#policies-that-come-with-the-guardian) to start from, such as `postgres`
     pub(super) from: Option<Spanned<String>>,
     /// Settings of the built-in policy that `from` names
     pub(super) with: Option<Spanned<BTreeMap<String, String>>>,
     /// Hooks or other parts to leave out of the built-in policy that `from` names
     pub(super) without: Option<Spanned<Vec<String>>>,
+    /// Built-in policy of which this one is a copy, as `guardian explain --full` writes it. The guardian then knows the database
+    pub(super) copy_of: Option<Spanned<String>>,
     /// Selects StatefulSets by their own labels, with `matchLabels` or `matchExpressions`. Default: all in the namespace
     pub(super) selector: Option<LabelSelector>,
     /// Selects StatefulSets by their names. With a `selector`, both have to match

@@ -1,5 +1,6 @@
 //! The names of the tasks that have a meaning for the guardian.
 
+use super::Hook;
 use super::yaml::nearest;
 
 /// The task that writes a backup to its standard output.
@@ -12,6 +13,19 @@ pub const VERIFY: &str = "verify";
 pub const INVENTORY: &str = "inventory";
 /// The task that makes the database accept the passwords that its pod has. Only a person starts it.
 pub const STORE_PASSWORD: &str = "store-password";
+
+/// The beginning of the first line of each built-in dump.
+pub(crate) const DUMP_HEADER: &str = "-- stateful-guardian dump 1";
+/// A function that only PostgreSQL's `inventory` has. That script lacks the header of a dump, which all other built-in ones define.
+const IN_POSTGRES_INVENTORY: &str = "list_comparable_properties() {";
+
+impl Hook {
+    /// Whether this task runs a built-in script for backups, or a copy of one.
+    #[must_use]
+    pub fn is_built_in_backup_task(&self) -> bool {
+        self.mentions(&[&format!("HEADER='{DUMP_HEADER}'"), IN_POSTGRES_INVENTORY])
+    }
+}
 
 /// The missing task for backups that a task with this name was probably meant to be.
 pub(super) fn meant_by(name: &str, exists: impl Fn(&str) -> bool) -> Option<&'static str> {

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use guardian_hook::protocol::InPodHook;
+use guardian_objects::sha256;
 use serde::Serialize;
 
 use super::{Collect, Hook, Inject, Policy, READY_WITHIN, ReadyAfter};
-use crate::sha256;
 
 /// Everything that the [plan](crate::admission) for a template reads from a policy.
 #[derive(Serialize)]

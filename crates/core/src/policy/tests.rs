@@ -9,12 +9,13 @@ mod shared_functions;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use guardian_objects::names;
+
 use super::{
     Action, Amount, Condition, DEFAULT_TIMEOUT, Deletion, Growth, Hook, Hooks, InitOrder, MAX_POLICY_BYTES, MAX_SCRIPT_BYTES,
     MetricKind, OnFailure, OwnPreStop, Policy, Program, Quorum, ReadyAfter, Resource, START_WAIT, STOP_WAIT, Schedule, Stride,
     Target, Threshold, Usage, When, Window, duration, parse,
 };
-use crate::names;
 use crate::reason::Start;
 
 const HEAD: &str = "apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\n";

@@ -88,6 +88,10 @@ kinds! {
     DataChecksOff = "data-checks-off",
     /// An older guardian has written the CronJobs of the backups.
     CronJobsOutdated = "cron-jobs-outdated",
+    /// The policy runs the scripts of an earlier release.
+    PolicyOutdated = "policy-outdated",
+    /// The pod template has a hook with a known fault.
+    HookHarmful = "hook-harmful",
     /// The ledger cannot be read.
     LedgerUnreadable = "ledger-unreadable",
     /// A policy selects the StatefulSet, and does not guard it.
@@ -113,6 +117,7 @@ impl Kind {
                 AFTER_REPAIR
             }
             Self::FirstRestart | Self::PodShed | Self::DataChecksOff | Self::CronJobsOutdated | Self::NotGuarded => AFTER_WAIT,
+            Self::PolicyOutdated | Self::HookHarmful => AFTER_WAIT,
             _ => SignedDuration::ZERO,
         })
     }
@@ -161,6 +166,7 @@ impl Kind {
                 None => return format!("The policy's command `inspect` reports `{rule}`."),
             },
             Self::DataInDoubt => "The data may be lost or incomplete.",
+            Self::PolicyOutdated => "Its policy runs the scripts of an earlier release, and gets no fixes.",
             Self::PodMissing => "Kubernetes does not create a pod.",
             Self::PodStuck => "The pod does not start.",
             Self::PodShed => "The pod is taken out of its Services.",
@@ -191,6 +197,8 @@ impl Kind {
             Self::NoServerStarts => "The application cannot connect.",
             Self::Failover => "Writes fail until a replica has been promoted.",
             Self::BackupFailed | Self::BackupOverdue | Self::RepositoryDamaged | Self::CronJobsOutdated => OLD_BACKUP,
+            Self::PolicyOutdated => "The database runs, but with faults that the present scripts no longer have.",
+            Self::HookHarmful => "The database runs, but the fault can show whenever a pod starts or stops.",
             Self::DataChecksOff => "A change that destroys data would not be refused.",
             Self::NotGuarded | Self::LedgerUnreadable => "The database runs, but the guardian may not act on a failure.",
             Self::WebhookUnreachable => {

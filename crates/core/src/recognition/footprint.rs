@@ -4,11 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::Path;
 
-use guardian_objects::{Mount, Object, StatefulSet};
+use guardian_objects::{Mount, Object, StatefulSet, names};
 use jiff::Timestamp;
 
 use super::{Arrangement, Database, Recognised, recognise};
-use crate::names;
 use crate::policy::Logic;
 
 /// A ledger has no room for more members.

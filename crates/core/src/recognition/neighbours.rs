@@ -6,10 +6,9 @@
 use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use guardian_objects::{ConfigMap, DisruptionBudget, Object, Service, Texts, sends_to};
+use guardian_objects::{ConfigMap, DisruptionBudget, Object, Service, Texts, names, sends_to};
 use serde_json::Value;
 
-use crate::names;
 use crate::policy::Selector;
 
 /// The kinds that have pods, and can name a database in their settings.

@@ -3,12 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use guardian_objects::{
-    ConfigMap, ConfigMapFiles, Container, EnvVar, Handler, Object, PodSpec, Projection, Secret, Texts, Typed, named,
+    ConfigMap, ConfigMapFiles, Container, EnvVar, Handler, Object, PodSpec, Projection, Secret, Texts, Typed, named, names,
 };
 
 use super::container::{command_line, joined};
 use super::database::Database;
-use crate::names;
 
 /// The configuration of a pod, without comments and without what the guardian has written into it.
 #[derive(Debug, Default)]

@@ -2,6 +2,7 @@
 //! runs, evicts pods, and corrects what is kept as it should be.
 
 use guardian_hook::protocol::RunResult;
+use guardian_objects::quantity;
 use jiff::{SignedDuration, Timestamp};
 
 use super::assumptions::{MAX_PASSES, POSITION};
@@ -10,7 +11,7 @@ use super::script::{self, took};
 use super::world::{Id, World};
 use crate::ledger::{self, Resize, Run};
 use crate::lifecycle::{BudgetChange, Decision, Loss, RunEnd, Step, Upkeep, budget_name, thaws};
-use crate::{quantity, reason};
+use crate::reason;
 
 /// How long an exec into a pod that cannot be reached takes until it counts as lost.
 const UNREACHED: SignedDuration = SignedDuration::from_secs(10);

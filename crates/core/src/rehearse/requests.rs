@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use guardian_objects::names;
 use jiff::SignedDuration;
 use serde_json::{Value, json};
 
@@ -12,7 +13,6 @@ use super::world::{Id, World};
 use crate::admission::{self, ClusterFacts, Decision, Review, Settings, StoredObject, Verdict};
 use crate::guard_status;
 use crate::lifecycle::{Budget, HandOver, Pod, ScaleIn};
-use crate::names;
 
 /// Why a request was denied.
 pub(super) struct Denied {

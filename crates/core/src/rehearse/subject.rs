@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use guardian_objects::{self as objects, Container, DisruptionBudget, StatefulSet, sends_to, share};
+use guardian_objects::{self as objects, Container, DisruptionBudget, StatefulSet, names, sends_to, share};
 use jiff::{SignedDuration, Timestamp};
 use serde::Deserialize as _;
 use serde_json::Value;
@@ -11,7 +11,6 @@ use super::assumptions::MAX_REPLICAS;
 use super::error::RehearsalError;
 use super::options::Rehearsal;
 use crate::lifecycle::{Budget, ContainerSpec, Mounts, Resources, Service, Set, budget_name};
-use crate::names;
 use crate::policy::{Requirement, Selector};
 
 /// A StatefulSet as it is admitted, with the Services and PodDisruptionBudgets that select its pods.

@@ -9,7 +9,7 @@ mod wrong;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use guardian_objects::{DisruptionBudget, StatefulSet};
+use guardian_objects::{DisruptionBudget, StatefulSet, names};
 use jiff::SignedDuration;
 use proptest::prelude::*;
 use serde_json::{Value, json};
@@ -20,7 +20,6 @@ use super::participants::Participants;
 use super::subject::Subject;
 use super::world::{End, World};
 use super::{Ended, Fails, Line, Options, Rehearsal, RehearsalError, Report, Scenario, Script, What, rehearse};
-use crate::names;
 use crate::policy::{self, API_VERSION, KIND, Policy};
 
 /// Hooks for every event.

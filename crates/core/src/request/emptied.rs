@@ -12,12 +12,11 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use guardian_objects::{self as objects, Container, Mount, Object, PodSpec, PodTemplate, StatefulSet, Volume, named};
+use guardian_objects::{self as objects, Container, Mount, Object, PodSpec, PodTemplate, StatefulSet, Volume, named, names};
 
 use crate::draft::{self, Objects, Wishes};
 use crate::finding::{DATA_NOT_ON_VOLUME, NOT_PERSISTENT, Severity, parse_line};
 use crate::ledger::Server;
-use crate::names;
 use crate::persistence::outlives_pod;
 use crate::policy::{self, Hook, Logic, Policy};
 use crate::recognition::{self, Arrangement, Launch, Objection, Persistence, Recognised, StoredData, Transition, Unsupported};

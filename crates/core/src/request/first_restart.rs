@@ -6,10 +6,8 @@
 
 use std::collections::BTreeMap;
 
-use guardian_objects::StatefulSet;
+use guardian_objects::{StatefulSet, names};
 use serde_json::{Value, json};
-
-use crate::names;
 
 /// Annotations in a merge patch. `None` removes one.
 pub type Annotations = BTreeMap<&'static str, Option<String>>;

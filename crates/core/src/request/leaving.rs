@@ -4,14 +4,14 @@
 
 use std::collections::BTreeMap;
 
-use guardian_objects::{Container, EnvVar, Pod, Service, StatefulSet, sends_to};
+use guardian_objects::{Container, EnvVar, Pod, Service, StatefulSet, names, sends_to};
 use serde_json::{Value, json};
 
 use super::first_restart::{self, Annotations, Step};
+use crate::guard_status;
 use crate::pinned::{Pin, Selector};
 use crate::policy::{Policy, opt_out};
 use crate::switching::{Switch, usual_selector};
-use crate::{guard_status, names};
 
 /// The page with the changes that let a database serve without the guardian.
 const PAGE: &str = "docs/leaving.md";
@@ -83,7 +83,7 @@ pub fn dependences(set: &StatefulSet, policy: Option<&Policy>, services: &[Servi
 }
 
 fn engine(policy: Option<&Policy>) -> &'static str {
-    policy.and_then(Policy::engine).map(|(name, _)| name).unwrap_or_default()
+    policy.and_then(Policy::engine).map(|engine| engine.name).unwrap_or_default()
 }
 
 /// What the hooks of a built-in policy have written into the database, as a sentence.

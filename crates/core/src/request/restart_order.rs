@@ -34,10 +34,9 @@ pub fn rank(policy: &Policy, roles: &[ReportedRole]) -> Rank {
 
 #[cfg(test)]
 mod tests {
-    use guardian_objects::entries;
+    use guardian_objects::{entries, names};
 
     use super::*;
-    use crate::names;
     use crate::policy::{self, Group};
 
     fn policy_with(order: Option<u32>) -> Policy {

@@ -1,10 +1,10 @@
 //! `guardian shutdown`: all pods of a StatefulSet stop, after its `shutdown` hook.
 
-use guardian_objects::{Claim, StatefulSet, ordinal};
+use guardian_objects::{Claim, StatefulSet, ordinal, retention};
 
 use super::{Progress, Requester};
 use crate::ledger::{Ledger, State, Verdict};
-use crate::{reason, retention};
+use crate::reason;
 
 /// The name of the scenario and of its hook.
 const SHUTDOWN: &str = "shutdown";

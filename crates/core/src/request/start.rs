@@ -50,7 +50,7 @@ impl Start {
     /// Records that the cluster starts without some pods. That replaces an earlier decision.
     pub fn leave_out(&self, ledger: &mut Ledger, set: &str, by: &Requester) {
         ledger.state.restart.get_or_insert_default().without.clone_from(&self.without);
-        let pods: Vec<String> = self.without.iter().map(|ordinal| crate::names::pod(set, ordinal)).collect();
+        let pods: Vec<String> = self.without.iter().map(|ordinal| guardian_objects::names::pod(set, ordinal)).collect();
         let decision = format!("the cluster starts without {}", pods.join(", "));
         by.record(ledger, "start", &reason::Hold::ClusterRestart, Verdict::Noted, &decision);
     }

@@ -1,10 +1,8 @@
 //! The pod with which `guardian guard` proves that a node can pull the guardian's images and execute the runner, before the database stops.
 
-use guardian_objects::{Container, ContainerStatus, Object, Pod, PodSpec, StatefulSet};
+use guardian_objects::pod_template::with_only;
+use guardian_objects::{Container, ContainerStatus, Object, Pod, PodSpec, StatefulSet, names};
 use serde_json::{Value, json};
-
-use crate::names;
-use crate::pod_template::with_only;
 
 /// The label of such a pod, with the name of the StatefulSet. The pod has no other one, so no Service selects it.
 pub const LABEL: &str = "stateful-guardian.io/trial-of";

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use guardian_objects::Pod;
+use guardian_objects::{Pod, names};
 
 use super::backups::NO_BACKUP_FOUND;
 use super::data::{CRASH_LOSES_WRITES, IN_THAT_ORDER};
@@ -12,7 +12,6 @@ use super::subject::Subject;
 use super::{Database, Report};
 use crate::draft::{self, Objects, Wishes};
 use crate::finding::{self, CANNOT_BE_BACKED_UP, DATA_NOT_ON_VOLUME, LOSES_WRITES, Line, NOT_CHECKED, NOT_PERSISTENT, Severity};
-use crate::names;
 use crate::policy::{self, Logic, Policy};
 use crate::stored_sentences::consequence_and_remedy;
 

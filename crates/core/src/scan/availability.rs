@@ -2,14 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use guardian_objects::{ConfigMap, Container, DisruptionBudget, Pod, Probe, share};
+use guardian_objects::{ConfigMap, Container, DisruptionBudget, Pod, Probe, names, share};
 
 use super::inventory::Kind;
 use super::risk::{LOW, MEDIUM, Risk, risk};
 use super::subject::Subject;
 use super::workload::{Workload, replicas_of};
 use crate::checks::availability::{allows_nothing, selects};
-use crate::names;
 use crate::policy::{self, Policy};
 
 /// Words of a probe that only asks whether the server answers.

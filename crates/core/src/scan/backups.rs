@@ -85,8 +85,7 @@ pub(super) fn none_found(remedy: &str) -> Risk {
 }
 
 fn has_dumps(subject: &Subject<'_>) -> bool {
-    let engine = subject.found.database.engine;
-    engine.has_dumps(engine.card.versions.len())
+    subject.found.database.engine.has_dumps()
 }
 
 /// What was found for one database.

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use guardian_objects::retention::{self, WHEN_DELETED, WHEN_SCALED};
+
 use super::risk::{HIGH, LOW, MEDIUM, Risk, risk};
 use super::storage::{DataClaim, Storage};
 use super::subject::Subject;
 use crate::finding::{DATA_NOT_ON_VOLUME, NOT_PERSISTENT};
 use crate::policy::Logic;
 use crate::recognition::Persistence;
-use crate::retention::{self, WHEN_DELETED, WHEN_SCALED};
 
 pub(super) const CRASH_LOSES_WRITES: &str = "crash-loses-writes";
 /// Follows the advice to turn on the append-only file of Redis.

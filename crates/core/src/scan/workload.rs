@@ -1,11 +1,11 @@
 //! A StatefulSet or a Deployment with its pods and its Services, whatever it runs.
 
-use guardian_objects::{Container, Object, Pod, Service, StatefulSet, Texts, Typed, sends_to};
+use guardian_objects::{Container, Object, Pod, Service, StatefulSet, Texts, Typed, names, sends_to};
 
 use super::inventory::{Inventory, Kind, as_built_in};
+use crate::guard_status;
 use crate::policy::Policy;
 use crate::recognition::Database;
-use crate::{guard_status, names};
 
 /// No rule looks at more pods of one StatefulSet.
 const MOST_PODS: usize = 1000;

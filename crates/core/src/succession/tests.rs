@@ -1,10 +1,9 @@
-use guardian_objects::StatefulSet;
+use guardian_objects::{StatefulSet, names};
 use jiff::SignedDuration;
 use serde_json::{Value, json};
 
 use super::*;
 use crate::ledger::{Fingerprint, GoodBackup, MemberData, Start};
-use crate::names;
 
 const INSTALLED: Timestamp = Timestamp::constant(1_800_000_000, 0);
 const UPGRADED: Timestamp = Timestamp::constant(1_800_100_000, 0);

@@ -28,7 +28,7 @@ pub struct Script {
 }
 
 impl Script {
-    /// Loads a script of a policy, to run it as the given hook. `NAME` is the newest version, and `NAME@N` pins a version.
+    /// Loads a script of a policy, to run it as the given hook. `NAME` is the present text, and `NAME@N` a released one.
     pub fn of(policy: &str, script: &str, hook: &str) -> Self {
         let text = policy::scripts(policy).remove(script).unwrap_or_else(|| panic!("{policy} has no script {script}"));
         let name = policy.split('@').next().unwrap_or(policy);

@@ -1,7 +1,6 @@
 //! The tests of the built-in policies' scripts. Each database keeps its tests in `engines/NAME/tests/`.
 //!
-//! Every place that deletes, replaces or creates data has a test for when it must happen and one for when it must not. A module
-//! `known_faults` pins what a released version does wrong. A later version corrects that, and gets a test for the right result.
+//! Every place that deletes, replaces or creates data has a test for when it must happen and one for when it must not.
 
 #[path = "scripts/engines.rs"]
 mod engines;

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use guardian_controller::Clock;
+use guardian_cluster::clock::Clock;
 use guardian_testing::sim::{Key, Resource};
 use guardian_testing::{Api, Fault};
 use jiff::{SignedDuration, Timestamp};

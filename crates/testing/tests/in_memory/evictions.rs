@@ -6,9 +6,9 @@ mod deletions;
 use std::sync::Arc;
 use std::time::Duration;
 
-use guardian_controller::Clock;
+use guardian_cluster::clock::Clock;
 use guardian_core::admission::Settings;
-use guardian_core::names;
+use guardian_objects::names;
 use guardian_testing::sim::{Key, Resource, World};
 use guardian_testing::{Api, Fault, approval};
 use guardian_webhook::Webhook;

@@ -2,7 +2,7 @@
 
 #![expect(clippy::indexing_slicing, reason = "a missing key of a JSON value gives null")]
 
-use guardian_core::names;
+use guardian_objects::names;
 use guardian_testing::{ANY_FAULT, SILENCE, Stage, Wrong, each_call, play, seconds};
 use serde_json::json;
 use tokio::time::sleep;

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use guardian_core::ledger::State;
-use guardian_core::names;
+use guardian_objects::names;
 use guardian_testing::sim::Resource;
 use guardian_testing::{Stage, play, seconds};
 use serde_json::{Value, json};

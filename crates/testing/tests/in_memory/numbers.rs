@@ -1,6 +1,6 @@
 //! The controller's metrics about itself, for alerts and dashboards: each series exists while its cause does, and ends with the StatefulSet.
 
-use guardian_core::names;
+use guardian_objects::names;
 use guardian_testing::{Answer, Fault, POLICY, Stage, play, seconds};
 
 /// A StatefulSet of two pods under the usual policy, after its first starts.

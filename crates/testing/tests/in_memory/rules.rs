@@ -1,7 +1,7 @@
 //! Rules: measurements trigger them, and their actions are taken and undone once, whatever happens to the controller.
 
-use guardian_core::names;
 use guardian_hook::protocol::Usage;
+use guardian_objects::names;
 use guardian_testing::sim::Resource;
 use guardian_testing::{Answer, Fault, KILLED, SILENCE, Stage, Wrong, each_call, one_in, play, seconds};
 use serde_json::Value;

@@ -1,7 +1,7 @@
 //! A snapshot counts once it is ready to use. Only then does an update begin, and only then are older snapshots deleted.
 #![expect(clippy::indexing_slicing, reason = "a test ends where it fails")]
 
-use guardian_core::names;
+use guardian_objects::names;
 use guardian_testing::{Fault, KILLED, Stage, Wrong, each_call, play, seconds};
 use serde_json::{Value, json};
 

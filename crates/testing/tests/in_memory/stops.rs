@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use guardian_core::names;
+use guardian_objects::names;
 use guardian_testing::{Fault, Stage, seconds};
 
 const ASKS: &str = "hooks: {preStop: {command: [sh, -c, 'echo $GUARDIAN_REASON']}}\n";

@@ -1,6 +1,6 @@
 //! Services send traffic to serving pods, and a pod is shed for a while: without faults, and when the controller is killed at any call.
 
-use guardian_core::names::SERVING;
+use guardian_objects::names::SERVING;
 use guardian_testing::{KILLED, SILENCE, Stage, Wrong, each_call, play, seconds};
 use serde_json::json;
 

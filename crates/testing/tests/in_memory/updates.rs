@@ -1,7 +1,7 @@
 //! A guarded update: one pod after the other, whatever happens to the controllers.
 #![expect(clippy::expect_used, clippy::indexing_slicing, reason = "a test ends where it fails")]
 
-use guardian_core::names;
+use guardian_objects::names;
 use guardian_testing::sim::Resource;
 use guardian_testing::{Fault, KILLED, Stage, play, seconds, sweep};
 

@@ -1,6 +1,6 @@
 //! A volume is known by what it is, whatever its PVC is named, and whichever annotations that has.
 
-use guardian_core::names;
+use guardian_objects::names;
 use guardian_testing::{Stage, play};
 use serde_json::{Value, json};
 

@@ -1,15 +1,16 @@
 //! Questions that a review raises, and that the known facts do not answer.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use futures::future::try_join_all;
 use guardian_cluster::limits;
 use guardian_cluster::{ledger, policies};
 use guardian_core::admission::{Author, ClusterFacts, Limits, Members, Question, Review, StoredObject, sync_lease};
+use guardian_core::backup::announcement::{self, Announcement};
 use guardian_core::ledger::{NAME_PREFIX, State, name_for};
-use guardian_core::names;
 use guardian_core::policy::Policies;
+use guardian_objects::names;
 use k8s_openapi::api::authorization::v1::{ResourceAttributes, SubjectAccessReview, SubjectAccessReviewSpec};
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
 use k8s_openapi::api::scheduling::v1::PriorityClass;
@@ -115,6 +116,10 @@ impl Store {
                     facts.protecting = Some(found.items.iter().filter_map(|map| set(map.name_any())).collect());
                     Ok(true)
                 }
+                Question::OldCronJobs => {
+                    facts.sets_with_old_cron_jobs = Some(self.sets_with_old_cron_jobs(namespace).await?);
+                    Ok(true)
+                }
                 Question::Controller => {
                     facts.controller = self.controller().await?;
                     Ok(facts.controller.is_some())
@@ -218,6 +223,21 @@ impl Store {
         facts.waits.extend(leases.into_iter().zip(waits.into_iter().map(|wait| wait.map(|(began, _)| began))));
         facts.group = Some(sets);
         Ok(())
+    }
+
+    /// The StatefulSets whose schedule of backups was announced by 0.4.0 or an earlier release.
+    async fn sets_with_old_cron_jobs(&self, namespace: &str) -> kube::Result<BTreeMap<String, StoredObject>> {
+        let maps: Api<ConfigMap> = Api::namespaced(self.client.clone(), namespace);
+        let mut announcements = maps.list(&ListParams::default().labels(&format!("{}=true", announcement::LABEL))).await?.items;
+        announcements.retain(|map| Announcement::read(&map.data).is_some_and(|announced| announced.is_of_0_4()));
+        if announcements.is_empty() {
+            return Ok(BTreeMap::new());
+        }
+        let old: BTreeSet<&str> =
+            announcements.iter().filter_map(|map| announcement::set_of(map.metadata.name.as_ref()?)).collect();
+        let sets: Api<SlimSet> = Api::namespaced(self.client.clone(), namespace);
+        let all = sets.list(&ListParams::default()).await?.items.into_iter().map(|set| (set.name_any(), set.known()));
+        Ok(all.filter(|(name, _)| old.contains(name.as_str())).collect())
     }
 
     /// The pods of a StatefulSet, and what its ledger says; `None` if it has none that can be read.

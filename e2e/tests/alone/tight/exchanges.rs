@@ -61,7 +61,7 @@ async fn alone_a_database_is_replaced_by_an_earlier_moment() -> Outcome {
         let moment = sql(tight.ns, "shop", NOW).await?;
         sql(tight.ns, "shop", "delete from orders where id < 100").await?;
 
-        tight.guardian("restore", &format!("--to-time {} --replace --yes", moment.trim())).await?.ok()?;
+        tight.guardian("restore time", &format!("--to-time {} --replace --yes", moment.trim())).await?.ok()?;
         tight.guardian("restore discard", "--yes").await?.ok()?;
         // The old files have nearly filled the volume, so the server keeps little WAL until the next run of the archive.
         tight.guardian("backup log", "").await?.ok()?;

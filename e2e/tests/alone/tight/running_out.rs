@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use guardian_core::names::PRIORITY_CLASS;
 use guardian_e2e::{Outcome, eventually, namespace};
+use guardian_objects::names::PRIORITY_CLASS;
 use kube::ResourceExt as _;
 use serde_json::json;
 

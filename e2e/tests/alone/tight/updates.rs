@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use futures::future::try_join_all;
 use guardian_core::ledger::Verdict;
-use guardian_core::names;
 use guardian_e2e::{Kubectl, Namespace, Outcome, Signal, application, eventually, guardian, installation, namespace, policy};
+use guardian_objects::names;
 use serde_json::json;
 
 use crate::{ALONE, expect, guardian_pods, webhook_is_back};
@@ -100,7 +100,7 @@ async fn update_without_guardian(ns: &Namespace) -> Outcome {
     expect(remedy.starts_with("label"), &refusal)?;
     ns.kubectl.run(&Vec::from_iter(remedy.split_whitespace())).await?.ok()?;
     ns.kubectl.run(&["rollout", "status", "statefulset", "app", "--timeout=110s"]).await?.ok()?;
-    for command in ["backup create", "restore --backup latest", "migrate --image busybox", "migrate undo"] {
+    for command in ["backup create", "restore dump --backup latest", "migrate --image busybox", "migrate undo"] {
         let line = format!("{command} -n {} app --installation {}", ns.name, installation());
         eventually("a command that fails names the controller", async || {
             let failed = guardian(&Vec::from_iter(line.split(' '))).await?;

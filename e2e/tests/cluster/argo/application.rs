@@ -5,9 +5,9 @@ use std::fs;
 use std::panic::{AssertUnwindSafe, resume_unwind};
 
 use futures::FutureExt as _;
-use guardian_core::names;
 use guardian_e2e::page::read;
 use guardian_e2e::{Done, Failure, Kubectl, Namespace, Outcome, eventually, shell, shell_within};
+use guardian_objects::names;
 use kube::ResourceExt as _;
 use kube::api::{Api, ApiResource, DynamicObject, GroupVersionKind};
 use serde_json::{Value, json};

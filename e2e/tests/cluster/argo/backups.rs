@@ -1,8 +1,8 @@
 //! A team whose AppProject allows only its own namespaces schedules backups through Git, loses its namespace, and restores the data.
 
-use guardian_core::names;
 use guardian_e2e::page::read;
 use guardian_e2e::{Failure, Kubectl, Outcome, eventually, guardian, namespace};
+use guardian_objects::names;
 use serde_json::json;
 
 use super::application::{Application, Apply};
@@ -81,7 +81,7 @@ async fn lose_and_restore(app: &Application<'_>, jobs: &Jobs<'_>) -> Outcome {
     let id = listed["backups"][0]["id"].as_str().unwrap_or_default();
     assert!(problems.contains(id.get(..8).unwrap_or_default()), "{problems}");
     ns.kubectl.run(&["delete", "pod", "writer"]).await?.ok()?;
-    app.guardian(&format!("restore {secret} --backup {id} --replace --yes"), SET).await?.ok()?;
+    app.guardian(&format!("restore dump {secret} --backup {id} --replace --yes"), SET).await?.ok()?;
     writer::has_all(ns, FIRST, &acknowledged).await?;
     app.sync().await
 }

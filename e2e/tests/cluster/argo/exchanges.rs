@@ -62,7 +62,9 @@ async fn restore(app: &Application<'_>, bucket: &Bucket<'_>) -> Outcome {
     bucket.shell(&format!("guardian backup base -n {} {SET}", ns.name)).await?.ok()?;
     let (digest, moment) = (sql(ns, FIRST, DIGEST).await?, sql(ns, FIRST, NOW).await?.trim().to_owned());
     sql(ns, FIRST, "delete from orders").await?;
-    app.guardian(&format!("restore --to-time {moment} --replace --yes --secret={}/restic", bucket.ns.name), SET).await?.ok()?;
+    app.guardian(&format!("restore time --to-time {moment} --replace --yes --secret={}/restic", bucket.ns.name), SET)
+        .await?
+        .ok()?;
     assert_eq!(sql(ns, FIRST, DIGEST).await?, digest);
     app.sync().await?;
     app.guardian("exchange undo --yes", SET).await?.ok()?;

@@ -1,8 +1,8 @@
 //! A single PostgreSQL that Argo CD has deployed is guarded through Git, changed in harmful ways, and loses its guardian again.
 
-use guardian_core::names;
 use guardian_e2e::page::read;
 use guardian_e2e::{Outcome, eventually, is_guarded, namespace, uid, until_gone};
+use guardian_objects::names;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::json;

@@ -1,7 +1,7 @@
 //! A database in Git leaves the guardian as the manual says, while its policy stays in Git.
 
-use guardian_core::names;
 use guardian_e2e::{Outcome, application, is_guarded, namespace, policy};
+use guardian_objects::names;
 use serde_json::json;
 
 use super::application::{Application, Apply};

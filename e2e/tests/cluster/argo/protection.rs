@@ -1,7 +1,7 @@
 //! A namespace that is in Git with a policy that protects it. Argo CD prunes the policy, and then tries to delete everything else.
 
-use guardian_core::names;
 use guardian_e2e::{Outcome, application, eventually, namespace, policy, until, until_gone};
+use guardian_objects::names;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
 use kube::Api;

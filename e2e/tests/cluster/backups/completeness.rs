@@ -1,8 +1,8 @@
-//! A dump has all that the primary has. The tests use released policies, whose scripts check none of this themselves.
+//! A dump has all that the primary has. The tests use copies of released policies, whose scripts check none of this themselves.
 
-use guardian_core::names::POLICY_KEY;
-use guardian_core::policy::{Program, parse};
-use guardian_e2e::{Done, Failure, Namespace, Outcome, eventually, namespace, policy};
+use guardian_core::policy::Data;
+use guardian_e2e::{Done, Namespace, Outcome, eventually, namespace, released_copy};
+use guardian_generator::shared::pasted_into_all;
 
 use super::bucket::with_bucket;
 use super::postgres::{CREATE, DIGEST, FIRST, INSERT, SET, sql};
@@ -11,12 +11,8 @@ use super::{WITHIN, patiently};
 const POSTGRES: &str = include_str!("../../../../examples/postgres-basic/statefulset.yaml");
 const MARIADB: &str = include_str!("../../../../engines/mysql-basic/tests/charts/mariadb-replicas.yaml");
 
-fn policy_text(set: &str, from: &str) -> String {
-    format!("apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\nfrom: {from}\nstatefulSets: [{set}]")
-}
-
 async fn install(ns: &Namespace, set: &str, from: &str, manifests: &str) -> Outcome {
-    ns.kubectl.apply_objects(&[policy("policy", &policy_text(set, from), &[])]).await?;
+    ns.kubectl.apply_objects(&[released_copy("policy", set, from)?]).await?;
     ns.kubectl.with_input(&["apply", "-f", "-"], manifests).await?.ok()?;
     patiently(async || ns.settled(set).await).await.map(drop)
 }
@@ -25,13 +21,6 @@ async fn install(ns: &Namespace, set: &str, from: &str, manifests: &str) -> Outc
 fn assert_ends(done: &Done, code: i32, phrases: &[&str]) {
     let said = format!("{}{}", done.stdout, done.stderr);
     assert!(done.code == Some(code) && phrases.iter().all(|phrase| said.contains(phrase)), "{phrases:?}: {done:?}");
-}
-
-/// The script `dump` of `postgres-basic@4`, as the guardian 0.3.0 ran it.
-fn released_dump() -> Option<String> {
-    let policy = parse(SET, &[(POLICY_KEY.to_owned(), policy_text(SET, "postgres-basic@4"))].into()).ok()?;
-    let Program::Script { text, .. } = &policy.tasks.get("dump")?.hook.program else { return None };
-    Some(text.clone())
 }
 
 #[tokio::test]
@@ -53,7 +42,8 @@ async fn without_sed_no_dump_succeeds_and_an_empty_one_of_an_earlier_release_is_
             }
             assert_eq!(bucket.count().await?, 1);
 
-            let script = released_dump().ok_or_else(|| Failure::Unexpected("the released policy has no dump".to_owned()))?;
+            let released: Data = serde_json::from_value(released_copy(SET, SET, "postgres-basic@4")?["data"].take())?;
+            let script = &pasted_into_all(&released)["backup-dump.sh"];
             in_pod(&format!("GUARDIAN_POD={FIRST}; exec > /tmp/empty\n{script}")).await?;
             in_pod("mv /tmp/sed /bin/sed").await?;
             let flags = format!("--host {}/{SET} --tag {} --stdin-filename dump", ns.name, ns.ledger(SET).await?.state.set_uid);

@@ -118,7 +118,7 @@ async fn a_bucket_that_fails_in_the_middle_leaves_no_backup_and_the_next_one_wor
         bucket.restart("--read-only").await?;
         jobs.fails("backup", "the repository refuses writes").await?;
         let id = bucket.shell("restic snapshots --no-lock --json --path /dump").await?.json()?[0]["short_id"].take();
-        let restored = bucket.shell(&format!("guardian restore -n {} db --backup {id}", jobs.ns.name)).await?.ok()?;
+        let restored = bucket.shell(&format!("guardian restore dump -n {} db --backup {id}", jobs.ns.name)).await?.ok()?;
         assert!(restored.stderr.contains("read without a lock"), "{restored:?}");
         assert_eq!(jobs.in_pod("cat /data/loaded").await?, "rows\n");
         Ok(())
@@ -153,7 +153,7 @@ async fn two_restores_never_meet_and_a_half_loaded_database_is_not_backed_up() -
     with_file(&["--no-proof"], async |bucket, jobs| {
         jobs.dumps("echo rows").await?;
         jobs.succeeds("backup", "stored").await?;
-        let restore = format!("guardian restore -n {} db --backup latest --replace --yes", jobs.ns.name);
+        let restore = format!("guardian restore dump -n {} db --backup latest --replace --yes", jobs.ns.name);
         jobs.in_pod("echo 'echo The load has begun. >&2; touch /data/paused; while [ -e /data/paused ]; do sleep 1; done; exit 3' > /data/before-load").await?;
         let second = async {
             patiently(async || eventually("the load is paused", async || jobs.in_pod("test -e /data/paused").await).await).await?;

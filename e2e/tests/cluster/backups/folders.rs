@@ -3,9 +3,9 @@
 use std::panic::{AssertUnwindSafe, resume_unwind};
 
 use futures::FutureExt as _;
-use guardian_core::names;
 use guardian_e2e::page::read;
 use guardian_e2e::{Done, Failure, Kubectl, Namespace, Outcome, eventually, guardian, namespace};
+use guardian_objects::names;
 use serde_json::{Value, json};
 
 use super::bucket::{Bucket, with_bucket};

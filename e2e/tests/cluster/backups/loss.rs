@@ -57,7 +57,7 @@ async fn after_a_lost_volume_no_backup_is_deleted_and_a_job_replaces_the_new_row
                 // A new tag changes the ID once more, and no run of a backup tells the ledger. The advice must still work.
                 bucket.shell(&format!("restic tag --quiet --add keep {good}")).await?.ok()?;
                 let restore =
-                    async |flags: &[&str]| guardian(&[&["restore", "-n", &ns.name, SET, &secret], flags].concat()).await;
+                    async |flags: &[&str]| guardian(&[&["restore", "dump", "-n", &ns.name, SET, &secret], flags].concat()).await;
                 for (flags, code, words) in [
                     (&["--backup=latest", "--replace", "--yes"][..], 1, "`latest` is ambiguous"),
                     (&["--backup", good], 1, "add --replace"),

@@ -35,8 +35,7 @@ pub(crate) async fn install(ns: &Namespace, example: &str) -> Outcome {
 /// Installs a single pod on a small volume, with a rule that grows it.
 async fn install_small(ns: &Namespace) -> Outcome {
     let rule = "{name: full, when: {usage: disk, above: 50%}, do: [resize], resize: {disk: {by: 100%, max: 1Gi}}}";
-    let text =
-        format!("apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\nfrom: postgres-basic@5\nrules: [{rule}]");
+    let text = format!("apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\nfrom: postgres-basic\nrules: [{rule}]");
     ns.kubectl.apply_objects(&[policy(SET, &text, &[])]).await?;
     // The files on a volume of this class count as the container's memory.
     let manifests = include_str!("../../../../examples/postgres-basic/statefulset.yaml")
@@ -66,7 +65,7 @@ async fn restore(bucket: &Bucket<'_>, example: &str, (original, digest): (String
     patiently(async || until_gone(&Api::<v1::Namespace>::all(bucket.ns.client.clone()), &original).await).await?;
     namespace::enabled_within("restored", WITHIN, async |ns| {
         install(ns, example).await?;
-        let restore = format!("guardian restore -n {} {SET} --backup latest --of {original}/{SET}", ns.name);
+        let restore = format!("guardian restore dump -n {} {SET} --backup latest --of {original}/{SET}", ns.name);
         // The upload passes through a proxy that closes idle connections.
         let proxy = crate::connections::proxy(ns).await?;
         bucket.shell(&format!("HTTPS_PROXY={} NO_PROXY=example.com {restore}", proxy.url("http"))).await?.ok()?;

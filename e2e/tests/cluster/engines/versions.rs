@@ -1,18 +1,18 @@
-//! A running database moves from version 1 of its built-in policy to the newest one, while the clients of a drill write.
+//! A running database moves from a copy of the first text of its built-in policy to the present one, while the clients of a drill write.
 
-use guardian_e2e::{Failure, Namespace, Outcome, eventually};
+use guardian_e2e::{Failure, Namespace, Outcome, eventually, released_copy};
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
 
 use super::{Engine, POSTGRES, REDIS_FAILOVER};
 
 #[tokio::test]
-async fn postgres_loses_no_write_when_it_moves_to_the_newest_policy() -> Outcome {
+async fn postgres_loses_no_write_when_it_moves_to_the_present_policy() -> Outcome {
     moves(&POSTGRES).await
 }
 
 #[tokio::test]
-async fn redis_loses_no_write_when_it_moves_to_the_newest_policy() -> Outcome {
+async fn redis_loses_no_write_when_it_moves_to_the_present_policy() -> Outcome {
     moves(&REDIS_FAILOVER).await
 }
 
@@ -20,9 +20,8 @@ async fn moves(engine: &Engine) -> Outcome {
     let Engine { name, set, .. } = *engine;
     // In the eviction, the new `switchover` and `rejoin` run beside the old `init` and `preStop`. The update replaces those.
     let mut drill = engine.drill("manual,lag:replica+evict:primary,update,manual").await?;
-    let newest = drill.policy.clone();
-    let from = newest.lines().find(|line| line.trim_start().starts_with("from: ")).unwrap_or_default();
-    drill.policy = newest.replace(from.trim(), &format!("from: {name}@1"));
+    let present = drill.policy.clone();
+    drill.policy = released_copy(&format!("{set}-policy"), set, &format!("{name}@1"))?.to_string();
     let before_and_after = async |ns: &Namespace, step| {
         if step > 0 {
             ns.until_status_says(set, "Guarded").await?;
@@ -30,8 +29,8 @@ async fn moves(engine: &Engine) -> Outcome {
         }
         ns.until_status_says(set, &format!("{name}@1 can ")).await?;
         let before = uids(ns, set).await?;
-        ns.kubectl.with_input(&["apply", "-f", "-"], &newest).await?.ok()?;
-        ns.until_status_says(set, &format!("of {name}@1: they change with the next template change")).await?;
+        ns.kubectl.with_input(&["apply", "-f", "-"], &present).await?.ok()?;
+        ns.until_status_says(set, &format!("still have the hook init of {name}@1")).await?;
         if uids(ns, set).await? != before {
             return Err(Failure::Unexpected("the edit of the policy has restarted a pod".to_owned()));
         }

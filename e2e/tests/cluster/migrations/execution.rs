@@ -247,7 +247,7 @@ async fn a_migration_goes_on_after_kills_of_the_command_its_pods_and_the_control
         ns.writes_go_on("writer", 3).await?;
 
         // This is the spelling of version 0.2.0.
-        let go_on = "guardian exchange continue -n shop postgres";
+        let go_on = "guardian migrate continue -n shop postgres";
         for stages in ["parking|filling", "filling"] {
             killed_at(ns, go_on, stages).await?;
         }

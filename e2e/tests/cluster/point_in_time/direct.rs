@@ -55,7 +55,7 @@ async fn a_killed_end_fails_the_restore_and_dropped_packets_make_it_use_exec() -
             sql(ns, FIRST, INSERT).await?;
             let (digest, moment) = (sql(ns, FIRST, DIGEST).await?, sql(ns, FIRST, NOW).await?.trim().to_owned());
             run(bucket, ns, "backup log").await?.ok()?;
-            let restore = |pod: &str| format!("guardian restore -n {} {SET} --to-time {moment} --to {pod}", ns.name);
+            let restore = |pod: &str| format!("guardian restore time -n {} {SET} --to-time {moment} --to {pod}", ns.name);
 
             let kill = format!("kubectl exec -n {} receiver -- sh -c 'kill -9 $({RECEIVER})'", ns.name);
             let killed = interrupted(bucket, &restore("receiver"), "log.tar", &kill).await?;

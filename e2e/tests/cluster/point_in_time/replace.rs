@@ -1,4 +1,4 @@
-//! `restore --to-time --replace` on a running StatefulSet with replicas.
+//! `restore time --to-time --replace` on a running StatefulSet with replicas.
 
 use guardian_e2e::{Outcome, namespace};
 use kube::ResourceExt as _;
@@ -30,7 +30,7 @@ async fn the_running_database_returns_to_a_moment_and_back_and_its_archive_goes_
             sql(ns, &primary, INSERT).await?;
             let (digest, moment) = (sql(ns, &primary, DIGEST).await?, sql(ns, &primary, NOW).await?.trim().to_owned());
             sql(ns, &primary, "delete from orders where id > 10").await?;
-            let (damaged, restore) = (sql(ns, &primary, DIGEST).await?, format!("restore --to-time {moment} --replace"));
+            let (damaged, restore) = (sql(ns, &primary, DIGEST).await?, format!("restore time --to-time {moment} --replace"));
 
             assert_eq!(run(bucket, ns, &restore).await?.code, Some(2));
             let acknowledged = writer::acknowledged(ns).await?;

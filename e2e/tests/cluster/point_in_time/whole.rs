@@ -51,7 +51,7 @@ async fn a_lost_volume_that_had_grown_comes_back_under_a_quota_and_a_chart_that_
             sql(ns, FIRST, INSERT).await?;
             let (digest, moment) = (sql(ns, FIRST, DIGEST).await?, sql(ns, FIRST, NOW).await?.trim().to_owned());
             // The moment is not archived yet. The refusal to overwrite data comes only after it is.
-            let restore = format!("restore --to-time {moment}");
+            let restore = format!("restore time --to-time {moment}");
             assert_fails(&run(bucket, ns, &restore).await?, "the archive has this moment");
 
             delete_volume(ns).await?;

@@ -1,4 +1,4 @@
-//! The ConfigMap of one version of a built-in policy, as a text and packed with gzip.
+//! The ConfigMap of a built-in policy, as a text and packed with gzip.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read as _};
@@ -35,7 +35,7 @@ pub fn prefixed(prefix: &str, text: &str) -> String {
 }
 
 /// The `data` of a generated manifest. It has only literal blocks, so the webhook need not wait for a YAML parser. A test shows that
-/// such a parser reads the same from each version.
+/// such a parser reads the same from each manifest.
 pub fn data(manifest: &str) -> BTreeMap<String, String> {
     let mut blocks: Vec<(String, String)> = Vec::new();
     for line in manifest.lines().skip_while(|line| *line != "data:") {

@@ -76,6 +76,45 @@ impl SharedFunctions {
     }
 }
 
+/// Makes the `functions` available to the `scripts`, beside the other functions in the key [`KEY`] of `data`. Each function that a
+/// script includes is appended to that key, and the include is renumbered. So no script gets a function that was meant for another one.
+///
+/// # Errors
+/// The script and the name of a function that it includes, if `functions` lacks that one.
+pub fn add_private_functions<'s>(
+    data: &mut BTreeMap<String, String>,
+    scripts: impl IntoIterator<Item = (&'s str, &'s str)>,
+    functions: &SharedFunctions,
+) -> Result<(), (&'s str, &'s str)> {
+    let stored = data.get(KEY).cloned().unwrap_or_default();
+    let mut labels = Labels::default();
+    for name in functions::split(&stored).iter().filter_map(|part| part.function) {
+        labels.next_for(name);
+    }
+    let mut new_labels: BTreeMap<&str, String> = BTreeMap::new();
+    let mut appended = String::new();
+    for (key, script) in scripts {
+        let mut renumbered = String::new();
+        for line in script.split_inclusive('\n') {
+            let Some(label) = included_by(line) else {
+                renumbered.push_str(line);
+                continue;
+            };
+            let function = functions.0.get(label).ok_or((key, label))?;
+            let new_label = new_labels.entry(label).or_insert_with(|| {
+                appended.extend(["\n", function]);
+                labels.next_for(label.split(' ').next().unwrap_or_default())
+            });
+            renumbered.extend([INCLUDE, new_label, "\n"]);
+        }
+        data.insert(key.to_owned(), renumbered);
+    }
+    if !appended.is_empty() {
+        data.insert(KEY.to_owned(), stored + &appended);
+    }
+    Ok(())
+}
+
 /// Counts the functions with each name.
 #[derive(Default)]
 struct Labels<'n>(BTreeMap<&'n str, usize>);

@@ -8,8 +8,7 @@ use guardian_core::backup::postgres::Recovery;
 use guardian_core::backup::postgres::placeholder::{PLACEHOLDER, placeholder};
 use guardian_core::copy::first_look::{FirstLook, LookingPod};
 use guardian_core::copy::{self, Purpose, REPLAY, REPLAY_CONTAINER, Replay, Request, Running, Source};
-use guardian_core::names;
-use guardian_objects::{Claim, Condition, ContainerStatus, Object, Pod, Refusal, named};
+use guardian_objects::{Claim, Condition, ContainerStatus, Object, Pod, Refusal, named, names};
 use serde_json::json;
 use tokio::time::Instant;
 

@@ -3,7 +3,7 @@
 use guardian_core::backup::postgres::{Mark, Recovery};
 use guardian_core::backup::steps::{PROOF, REPLAY, RETENTION};
 use guardian_core::copy::Purpose;
-use guardian_core::quantity::counted;
+use guardian_objects::quantity::counted;
 use tokio::io::AsyncWriteExt as _;
 use tokio::net::UnixStream;
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use guardian_core::backup::postgres::replayable::Stop;
 use guardian_core::backup::postgres::wal::position_text;
 use guardian_core::backup::postgres::{BASE_FILE, Mark, Recovery};
-use guardian_core::quantity::counted;
+use guardian_objects::quantity::counted;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, BufReader};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;

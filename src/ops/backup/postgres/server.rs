@@ -6,8 +6,8 @@ use guardian_core::backup::DUMP;
 use guardian_core::backup::postgres::keep::{self, SHARE};
 use guardian_core::backup::postgres::{self, Facts};
 use guardian_core::lifecycle::command::{self, Command, Refused};
-use guardian_core::names;
 use guardian_core::policy::{Hook, Policy, Program, Target, When};
+use guardian_objects::names;
 use tokio::io::DuplexStream;
 use tokio_util::sync::CancellationToken;
 

@@ -4,7 +4,7 @@ use guardian_core::backup::postgres::{Archive, BaseSchedule};
 use guardian_core::backup::steps::{self, BASE, LOG, MERGE};
 use guardian_core::backup::stored::Hosts;
 use guardian_core::copy::FirstPod;
-use guardian_core::quantity::counted;
+use guardian_objects::quantity::counted;
 
 use super::archiver::{self, Archiver};
 use super::repository::{InRestic, Repository as _};

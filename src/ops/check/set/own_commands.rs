@@ -5,10 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use guardian_core::authoring::{Format, Reading, Source};
 use guardian_core::finding::{Finding, Severity};
 use guardian_core::lifecycle::Inspected;
-use guardian_core::names;
 use guardian_core::persistence::Volumes;
 use guardian_core::policy::{Condition, Program};
-use guardian_objects::Pod;
+use guardian_objects::{Pod, names};
 
 use super::{CONNECTING, Subject};
 use crate::ops::check::findings::{self, shown};

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use guardian_core::quantity;
-use guardian_objects::Claim;
+use guardian_objects::{Claim, quantity};
 use serde_json::json;
 use tokio::time::sleep;
 

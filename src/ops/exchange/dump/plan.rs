@@ -6,8 +6,7 @@ use futures::future::join_all;
 use guardian_core::backup::inventory::Inventory;
 use guardian_core::exchange::{self, DumpRestore, MemberPod, NeededRoom, Server, VolumeFiles};
 use guardian_core::ledger::{Exchange, Replay, RestoredBackup, SideName, State};
-use guardian_core::names;
-use guardian_objects::{Claim, Pod, StorageClass, named};
+use guardian_objects::{Claim, Pod, StorageClass, named, names};
 use tokio::time::timeout;
 
 use super::fill::{Loading, hidden_pod};

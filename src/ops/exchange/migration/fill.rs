@@ -8,7 +8,7 @@ use guardian_core::exchange::migration::{self, FirstStart};
 use guardian_core::exchange::{HiddenPod, Server, VolumeStep};
 use guardian_core::ledger::{Exchange, SideName};
 use guardian_core::policy::Policy;
-use guardian_core::quantity::counted;
+use guardian_objects::quantity::counted;
 use guardian_objects::{Claim, ContainerStatus, Pod, StatefulSet, named};
 use serde_json::json;
 

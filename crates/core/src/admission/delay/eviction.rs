@@ -1,6 +1,7 @@
 //! Evictions, as by `kubectl drain` and autoscalers: a pod goes once [the other members are back](super::in_sync) and its
 //! [role has moved](super::hand_over), or the time for that is over. So a drain is delayed but never blocked: if anything stays unknown, the pod is evicted.
 
+use guardian_objects::names;
 use jiff::Timestamp;
 
 use super::wait::{Eviction, unanswered, unread};
@@ -8,7 +9,6 @@ use super::{hand_over, in_sync};
 use crate::admission::facts::{ClusterFacts, Pod};
 use crate::admission::review::Review;
 use crate::admission::verdict::{Decision, Question, Reason, Verdict};
-use crate::names;
 
 /// Decides whether a pod may be evicted now.
 pub(in crate::admission) fn judge(review: &Review<'_>, facts: &ClusterFacts, now: Timestamp) -> Verdict {

@@ -3,12 +3,12 @@
 //! A drain asks for all pods of its node at once, and no PodDisruptionBudget covers the whole group. So each eviction first records its wait,
 //! and is decided a moment later, when it can see those of the others.
 
+use guardian_objects::names;
 use jiff::SignedDuration;
 
 use super::wait::{Eviction, sync_lease};
 use crate::admission::facts::{ClusterFacts, Pod};
 use crate::admission::verdict::Question;
-use crate::names;
 
 /// Longer than the API server takes to carry out an eviction that was allowed.
 const ANNOUNCED: SignedDuration = SignedDuration::from_secs(2);

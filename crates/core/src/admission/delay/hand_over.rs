@@ -1,12 +1,12 @@
 //! The hand-over before an eviction: a pod whose role the policy's `switchover` hook moves is not evicted before the role has moved, or
 //! [`HAND_OVER`] has passed.
 
+use guardian_objects::names;
 use jiff::SignedDuration;
 
 use super::wait::{Eviction, unanswered};
 use crate::admission::facts::{ClusterFacts, Setback};
 use crate::admission::verdict::{Reason, Verdict};
-use crate::names;
 
 /// Longest wait for a role to move. Clients wait longer for a pod: `kubectl drain` forever, the Cluster Autoscaler 2 minutes.
 pub const HAND_OVER: SignedDuration = SignedDuration::from_secs(100);

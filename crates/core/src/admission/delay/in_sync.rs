@@ -4,13 +4,13 @@
 //! Nodes that are drained at the same time never wait for each other: a pod that is not back itself goes at once, because it is no copy to lose, and nothing
 //! waits for a pod that finds no node.
 
+use guardian_objects::names;
 use jiff::SignedDuration;
 
 use super::group;
 use super::wait::{Eviction, sync_lease};
 use crate::admission::facts::{ClusterFacts, Members};
 use crate::admission::verdict::{Decision, Question, Reason, Verdict};
-use crate::names;
 
 /// Whether this eviction may have to wait. The guardian's own ones have their order.
 pub(super) fn matters(eviction: &Eviction<'_>) -> bool {

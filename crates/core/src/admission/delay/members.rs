@@ -1,10 +1,10 @@
 //! Whether the members of a StatefulSet are back from their latest start.
 
 use guardian_hook::protocol::JOINING;
+use guardian_objects::names;
 
 use crate::admission::facts::{Members, Pod};
 use crate::ledger::Episode;
-use crate::names;
 
 impl Members {
     /// What keeps the member of an ordinal from being back, if that will end by itself.

@@ -5,6 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use guardian_objects::{names, retention};
+
 use crate::admission::facts::{ClusterFacts, StoredObject};
 use crate::admission::guard;
 use crate::admission::managers::keeps_managers;
@@ -13,9 +15,7 @@ use crate::admission::review::Review;
 use crate::admission::stateful_set::StatefulSet;
 use crate::admission::tree::View;
 use crate::admission::verdict::{Decision, Question, Reason, ScaleIn, Verdict};
-use crate::names;
 use crate::policy::Policy;
-use crate::retention;
 
 const REPLICAS: &str = "/spec/replicas";
 /// The user of HorizontalPodAutoscalers, with and without the controller manager's flag `--use-service-account-credentials`.

@@ -3,13 +3,13 @@
 //! The StatefulSet stays as its owner wrote it, so `kubectl rollout` and GitOps tools see an ordinary rolling update. Once the controller
 //! has labelled a ready pod, an admission policy denies its deletion without the webhook.
 
+use guardian_objects::names;
 use jiff::Timestamp;
 
 use crate::admission::facts::ClusterFacts;
 use crate::admission::json::Json;
 use crate::admission::review::{Review, Verb};
 use crate::admission::verdict::{Decision, Question, Reason, Verdict};
-use crate::names;
 use crate::policy::Labels;
 
 /// The user that deletes pods to replace or to remove them.

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use guardian_hook::protocol::AGENT_PORT;
+use guardian_objects::names;
 use serde_json::Value;
 
 use super::super::limits::Named;
@@ -10,7 +11,6 @@ use super::super::template::{CONTAINERS, is_named, items};
 use super::super::tree::{View, json};
 use super::draft::{Agent, Context, Draft, with_resources};
 use super::init_hook;
-use crate::names;
 use crate::policy::Collect;
 
 /// What the sidecar asks for. 64 MiB of memory are enough for the runner (2 MB) and one command at a time: `redis-cli` takes 5 MB, `psql` 10 MB. With a

@@ -2,13 +2,14 @@
 
 use std::borrow::Cow;
 
+use guardian_objects::names;
+
 use super::super::facts::{ClusterFacts, Settings};
 use super::super::limits::Limits;
 use super::super::record::{InjectionRecord, Scalar, ScalarPath, Scalars};
 use super::super::stateful_set::StatefulSet;
 use super::super::template::{is_named, items};
 use super::super::tree::{Tree, View};
-use crate::names;
 use crate::policy::{Hook, Policy};
 
 /// What the changes are computed from.

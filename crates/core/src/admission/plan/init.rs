@@ -3,14 +3,14 @@
 use std::borrow::Cow;
 
 use guardian_hook::protocol::{Installed, SPEC_VARIABLE};
+use guardian_objects::names;
+use guardian_objects::pod_template::{USER, pull_policy};
 use serde_json::Value;
 
 use super::super::digest;
 use super::super::limits::{Limits, Named};
 use super::super::tree::{self, View};
 use super::draft::{Context, Draft, InitContainer, MOUNT, resources, with_resources};
-use crate::names;
-use crate::pod_template::{USER, pull_policy};
 
 /// Adds the init container. It comes before those that need the runner.
 ///

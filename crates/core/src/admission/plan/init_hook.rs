@@ -5,12 +5,12 @@ use std::path::Path;
 use std::time::Duration;
 
 use guardian_hook::protocol::{FOREVER, GATE};
+use guardian_objects::names;
 
 use super::super::digest::{self, digest};
 use super::super::template::{is_named, items, list};
 use super::super::tree::View;
 use super::draft::{Context, Draft, InitContainer, MOUNT, resources};
-use crate::names;
 
 /// Fields that are copied from the application's container, so that the hook has the same environment.
 const COPIED: [&str; 7] = ["image", "imagePullPolicy", "env", "envFrom", "workingDir", "securityContext", "volumeDevices"];

@@ -3,10 +3,11 @@
 //! The Cluster Autoscaler does not remove a node with a pod that has local storage, unless this annotation of the pod names each such volume. A
 //! StatefulSet with its data in PVCs has no other local storage.
 
+use guardian_objects::names;
+
 use super::super::record::{Scalar, ScalarPath};
 use super::super::tree::Tree;
 use super::draft::{Context, Draft};
-use crate::names;
 
 const ANNOTATION: &str = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes";
 

@@ -28,19 +28,19 @@ mod spread;
 
 use std::borrow::Cow;
 
+pub(super) use agent::can_add_agent;
+pub(super) use draft::{Agent, Context};
+use draft::{Draft, InitContainer, MOUNT};
+pub use grace::stop_seconds;
+use guardian_objects::names;
+pub(super) use init::can_request_less;
+pub(crate) use ready_after::{patience, ready_within};
+
 use super::editor::PatchBuilder;
 use super::record::{InjectionRecord, ScalarPath, Scalars};
 use super::strip;
 use super::template::{self, is_named, items, list};
 use super::tree::{Tree, View};
-use crate::names;
-
-pub(super) use agent::can_add_agent;
-pub(super) use draft::{Agent, Context};
-use draft::{Draft, InitContainer, MOUNT};
-pub use grace::stop_seconds;
-pub(super) use init::can_request_less;
-pub(crate) use ready_after::{patience, ready_within};
 
 /// The emptyDir as an item of `volumes`.
 const VOLUME: &str = r#"{"emptyDir":{},"name":"guardian"}"#;

@@ -1,10 +1,11 @@
 //! `priorityClassName`: evicts other pods first, and preempts them when there is no room.
 
+use guardian_objects::names::PRIORITY_CLASS;
+
 use super::super::limits::Limits;
 use super::super::record::ScalarPath;
 use super::super::tree::Tree;
 use super::draft::{Context, Draft};
-use crate::names::PRIORITY_CLASS;
 
 const FIELD: &str = "priorityClassName";
 

@@ -1,6 +1,6 @@
 //! `guardian-init-shell`: copies a static BusyBox into the emptyDir, for images without a shell.
 
-use guardian_objects::{PodSecurityContext, SecurityContext};
+use guardian_objects::{PodSecurityContext, SecurityContext, names};
 use serde_json::{Value, json};
 
 use super::super::digest;
@@ -8,7 +8,6 @@ use super::super::tree::View;
 use super::draft::{Context, Draft, InitContainer};
 use super::init::own_resources;
 use crate::image_programs::shell_container;
-use crate::names;
 
 /// Adds the init container if the policy has `inject.shell`. It runs before `guardian-init`, which otherwise creates the directory
 /// empty, so that no container of the pod can put programs there.

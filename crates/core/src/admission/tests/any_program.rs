@@ -117,7 +117,7 @@ fn a_new_first_container_the_annotation_and_the_way_back_are_allowed() {
     let elsewhere = template(&[&json!({"volumeMounts": [{"name": "other", "mountPath": "/data"}]})]);
     assert_eq!(outcome("", ANSWER, &[template(&[]), elsewhere.clone(), template(&[])]), Allowed);
     let mut annotated = elsewhere;
-    annotated["metadata"] = json!({"annotations": {(crate::names::ALLOW_DATA_CHANGE): "v1.35"}});
+    annotated["metadata"] = json!({"annotations": {(guardian_objects::names::ALLOW_DATA_CHANGE): "v1.35"}});
     assert_eq!(outcome("", ANSWER, &[template(&[]), annotated]), Allowed);
 }
 

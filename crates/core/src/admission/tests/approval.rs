@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use guardian_objects::names;
 use serde_json::{Value, json};
 
 use super::{NOW, facts, patched, policy, set, settings};
-use crate::admission::{Author, ClusterFacts, Decision, Question, Reason, Review, Verdict, judge, validate};
-use crate::names;
-use crate::policy::{Approval, Policy, digest, written_out};
+use crate::admission::{Author, ClusterFacts, Decision, Question, Reason, Review, StoredObject, Verdict, judge, validate};
+use crate::policy::{Approval, Policy, copy_by_0_4, digest};
 
 const TEXT: &str = "apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\nhooks: {rejoin: {script: a.sh}}\n";
 
@@ -253,16 +253,39 @@ fn a_policy_with_the_selector_of_another_one_is_warned_of() {
     }
 }
 
+fn with_keys(keys: &str) -> Value {
+    edited(|map| map["data"] = json!({"policy.yaml": TEXT.replace("hooks: {rejoin: {script: a.sh}}", keys)}))
+}
+
 #[test]
-fn a_built_in_version_that_can_do_harm_is_warned_of_also_as_a_copy() {
-    for (version, warned) in [(1, true), (6, false)] {
-        let text =
-            TEXT.replace("hooks: {rejoin: {script: a.sh}}", &format!("from: postgres@{version}\nwith: {{primaryService: rw}}"));
-        let short = BTreeMap::from([("policy.yaml".to_owned(), text)]);
-        for data in [written_out(&short).unwrap(), short] {
-            let warnings = write(&edited(|map| map["data"] = json!(data)), &Value::Null, false, Some(true)).warnings.concat();
-            let says = warnings.contains("password") && warnings.ends_with("write `from: postgres@6`, then restart the pods");
-            assert_eq!((says, warnings.is_empty()), (warned, !warned), "{warnings}");
-        }
+fn only_a_policy_that_still_runs_a_harmful_text_is_warned_of() {
+    let numbered = with_keys("from: postgres@1\nwith: {primaryService: rw}");
+    let warnings = |map: &Value| write(map, &Value::Null, false, Some(true)).warnings.concat();
+    assert_eq!(warnings(&numbered), "");
+    let copy = copy_by_0_4(&serde_json::from_value(numbered["data"].clone()).unwrap());
+    let of_copy = warnings(&edited(|map| map["data"] = json!(copy)));
+    assert!(of_copy.contains("password") && of_copy.contains("`from: postgres`"), "{of_copy}");
+}
+
+#[test]
+fn a_policy_that_the_cron_jobs_of_its_stateful_set_could_not_read_is_refused() {
+    let numbered = with_keys("from: redis-basic@4\nstatefulSets: [redis]");
+    let bare = with_keys("from: redis-basic\nstatefulSets: [redis]");
+    let asked = write(&bare, &numbered, false, Some(true));
+    assert_eq!((asked.reason, asked.question), (Reason::NotAnswered, Some(Question::OldCronJobs)));
+    for (new, old, scheduled, is_refused) in [
+        (&bare, &numbered, "redis", true),
+        (&bare, &Value::Null, "redis", true),
+        (&with_keys("from: redis-basic@4\nhooks: {init: {onlyChecks: false}}"), &numbered, "redis", true),
+        (&bare, &numbered, "other", false),
+        (&with_keys("from: redis-basic@5\nstatefulSets: [redis]\ncache: true"), &numbered, "redis", false),
+        (&numbered, &bare, "redis", false),
+        (&with_keys("from: redis-basic\ncache: true"), &bare, "redis", false),
+    ] {
+        let sets_with_old_cron_jobs = Some(BTreeMap::from([(scheduled.to_owned(), StoredObject::default())]));
+        let known = ClusterFacts { may_exec: Some(true), sets_with_old_cron_jobs, ..ClusterFacts::default() };
+        let verdict = write_beside(new, old, false, &known);
+        let names_command = matches!(&verdict.decision, Decision::Denied { code: 403, message } if message.contains("`guardian backup schedule -n shop redis`"));
+        assert_eq!((names_command, verdict.approval.is_none()), (is_refused, is_refused), "{new}: {verdict:?}");
     }
 }

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use guardian_objects::{PodTemplate, StatefulSet};
+use guardian_objects::{PodTemplate, StatefulSet, names};
 use jiff::SignedDuration;
 use serde_json::{Value, json};
 
 use super::{NOW, facts, policy};
 use crate::admission::{ClusterFacts, Decision, Question, Reason, Review, Revision, StoredObject, Verdict, validate};
+use crate::exchange;
 use crate::ledger::{Exchange, ExchangeStage, Server, Side, State};
-use crate::{exchange, names};
 
 /// `17/a` is PostgreSQL 17 with its data in the folder `a`.
 fn template(words: &str) -> Value {

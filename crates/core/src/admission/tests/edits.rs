@@ -1,10 +1,10 @@
 //! The audit trail names what a user has changed, and has no value that could be a secret.
 
+use guardian_objects::names;
 use serde_json::{Value, json};
 
 use super::{NOW, ask, body, facts, patched, policy, set};
 use crate::admission::{ClusterFacts, Decision, Reason, Review, Verdict, validate};
-use crate::names;
 
 fn validated(kind: &str, operation: &str, old: &Value, new: &Value, facts: &ClusterFacts) -> Verdict {
     let (group, resource, subresource) = match kind {
@@ -78,10 +78,10 @@ fn many_edits_are_counted_and_do_not_hide_an_image() {
 fn the_deletion_of_a_policy_is_allowed_and_warns_if_a_database_may_need_it() {
     let map = json!({"metadata": {"name": "redis-policy", "labels": {names::POLICY: "true"}}});
     for (text, warns) in [
-        ("from: redis-failover@6", true),
+        ("from: redis-failover", true),
         ("role: {command: [role]}", true),
-        ("from: postgres-basic@5", true),
-        ("from: rabbitmq-basic@1", false),
+        ("from: postgres-basic", true),
+        ("from: rabbitmq-basic", false),
     ] {
         let verdict = validated("ConfigMap", "DELETE", &map, &Value::Null, &facts(Some(&policy(text))));
         assert_eq!((&verdict.decision, verdict.reason), (&Decision::Allowed, Reason::PolicyDeleted));

@@ -40,7 +40,7 @@ fn guarded_by(set: &Value) -> Option<(String, String)> {
 
 #[test]
 fn a_built_in_policy_is_not_written_into_another_database() {
-    let facts = facts(Some(&policy("from: mysql@1")));
+    let facts = facts(Some(&policy("from: mysql")));
     let verdict = create(&redis("7"), &facts);
     assert!(verdict.reason == Reason::NotApplicable && verdict.patch.is_empty(), "{verdict:?}");
     let why = "not guarded: policy redis-policy is for MySQL or MariaDB, but this StatefulSet runs Redis or Valkey: correct its selector";
@@ -52,7 +52,7 @@ fn a_built_in_policy_is_not_written_into_another_database() {
 
 #[test]
 fn only_evidence_of_another_database_keeps_the_policy_out() {
-    let facts = facts(Some(&policy("from: mysql@5")));
+    let facts = facts(Some(&policy("from: mysql")));
     for (container, is_written) in [
         (json!({"name": "server", "image": "registry.example/team/storage:1"}), true),
         (json!({"name": "server", "image": "registry.example/redis/storage:1"}), true),
@@ -71,7 +71,7 @@ fn only_evidence_of_another_database_keeps_the_policy_out() {
 /// An earlier guardian wrote each policy into each StatefulSet.
 #[test]
 fn a_guarded_set_neither_restarts_nor_loses_its_hooks() {
-    let facts = facts(Some(&policy("from: mysql@5")));
+    let facts = facts(Some(&policy("from: mysql")));
     let stored = with_image(
         &patched(&with_image(&redis("7"), "unknown"), &create(&with_image(&redis("7"), "unknown"), &facts)),
         "redis:7",
@@ -88,24 +88,24 @@ fn a_guarded_set_neither_restarts_nor_loses_its_hooks() {
 
 #[test]
 fn a_policy_for_another_database_does_not_replace_the_hooks_of_the_right_one() {
-    let right = facts(Some(&policy("from: redis@5")));
+    let right = facts(Some(&policy("from: redis")));
     let stored = patched(&redis("7"), &create(&redis("7"), &right));
 
     let mut both = right.clone();
-    let first_by_name = Policy { name: "orders".to_owned(), ..policy("from: mysql@5") };
+    let first_by_name = Policy { name: "orders".to_owned(), ..policy("from: mysql") };
     both.policies.get_mut("redis").unwrap().insert("orders".to_owned(), Arc::new(first_by_name));
     assert_eq!(guarded_by(&update(&stored, &redis("8"), &both).0), guarded_by(&stored));
 
-    let (edited, new) = (facts(Some(&policy("from: mysql@5"))), with_image(&stored, "redis:8"));
+    let (edited, new) = (facts(Some(&policy("from: mysql"))), with_image(&stored, "redis:8"));
     assert_eq!(update(&stored, &new, &edited).0["spec"]["template"], new["spec"]["template"]);
 }
 
 #[test]
 fn an_error_of_lint_is_a_warning_without_the_advice() {
-    let facts = facts(Some(&policy("from: redis@5")));
+    let facts = facts(Some(&policy("from: redis")));
     let sharded = running(&json!({"name": "server", "image": "redis:7", "args": ["--cluster-enabled", "yes"]}));
     let verdict = create(&sharded, &facts);
-    let warning = "`guardian lint` reports engine-conflict: redis@5 does not fit StatefulSet redis, because it runs in cluster mode (Redis Cluster)";
+    let warning = "`guardian lint` reports engine-conflict: redis does not fit StatefulSet redis, because it runs in cluster mode (Redis Cluster)";
     assert_eq!((verdict.reason, verdict.warnings), (Reason::Injected, vec![warning.to_owned()]));
     assert_eq!(create(&redis("7"), &facts).warnings, [""; 0]);
 }

@@ -124,7 +124,7 @@ fn in_a_protected_namespace_a_deletion_may_not_take_the_volumes_along() {
     for facts in [all_known("protect: {namespace: true}"), by_ledger] {
         for (when, allowed, is_denied) in [("Delete", "false", true), ("Delete", "true", false), ("Retain", "false", false)] {
             let spec = json!({"volumeClaimTemplates": [{}], "persistentVolumeClaimRetentionPolicy": {"whenDeleted": when}});
-            let metadata = json!({"name": "redis", "annotations": {crate::names::ALLOW_DELETION: allowed}});
+            let metadata = json!({"name": "redis", "annotations": {guardian_objects::names::ALLOW_DELETION: allowed}});
             let verdict =
                 ask(&body("StatefulSet", "DELETE", "null", &json!({"metadata": metadata, "spec": spec}).to_string()), &facts);
             assert_eq!(verdict.reason == Reason::DeletionDenied, is_denied, "{when}, {allowed}");
@@ -135,7 +135,7 @@ fn in_a_protected_namespace_a_deletion_may_not_take_the_volumes_along() {
 #[test]
 fn another_first_ordinal_is_denied_where_members_have_to_leave() {
     let set = |start: i64, replicas: i64| {
-        let template = json!({"metadata": {"annotations": {(crate::names::INJECTED): "{}"}}});
+        let template = json!({"metadata": {"annotations": {(guardian_objects::names::INJECTED): "{}"}}});
         json!({"metadata": {"name": "redis"}, "spec": {"replicas": replicas, "ordinals": {"start": start}, "template": template}})
             .to_string()
     };
@@ -153,12 +153,12 @@ fn another_first_ordinal_is_denied_where_members_have_to_leave() {
 
 #[test]
 fn a_built_in_policy_does_not_guard_another_database_unless_its_hooks_are_in_the_pods() {
-    let mut facts = all_known("from: mysql@5\nprotect: {minReplicas: 3, deletion: deny}");
+    let mut facts = all_known("from: mysql\nprotect: {minReplicas: 3, deletion: deny}");
     for (image, has_hooks, is_denied) in
         [("redis:7", false, false), ("redis:7", true, true), ("mysql:8", false, true), ("storage:1", false, true)]
     {
         let containers = json!([{"name": "server", "image": image}]);
-        let annotations = if has_hooks { json!({crate::names::INJECTED: "{}"}) } else { json!({}) };
+        let annotations = if has_hooks { json!({guardian_objects::names::INJECTED: "{}"}) } else { json!({}) };
         let template = json!({"metadata": {"annotations": annotations}, "spec": {"containers": containers}});
         let set = |replicas: u8| {
             json!({"metadata": {"name": "redis"}, "spec": {"replicas": replicas, "template": template}}).to_string()

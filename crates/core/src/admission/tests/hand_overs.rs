@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use guardian_objects::names;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
@@ -9,7 +10,6 @@ use super::{NOW, facts, policy};
 use crate::admission::{
     ClusterFacts, Decision, HAND_OVER, Pod, Question, Reason, Review, Setback, StoredObject, Verdict, Wait, unrecorded, validate,
 };
-use crate::names;
 
 /// The Lease of the hand-over.
 const LEASE: &str = "evict-pod-uid";

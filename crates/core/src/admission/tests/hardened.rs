@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::{ask, body, facts, patched, policy, set};
 use crate::admission::{ClusterFacts, Reason, Review, StoredObject, Verdict, validate};
 
-const FULL: &str = "from: postgres@6\nwith: {primaryService: primary}";
+const FULL: &str = "from: postgres\nwith: {primaryService: primary}";
 const SHELL: &str = "inject: {shell: 'busybox:1.37-musl'}";
 
 /// The verdict about a new StatefulSet with this image, and what is stored.
@@ -50,9 +50,9 @@ fn a_guarded_set_moves_to_such_an_image_only_with_a_shell() {
 
 #[test]
 fn the_runner_may_skip_only_the_built_in_check_of_the_data() {
-    let own_init = "from: mongodb-basic@4\nhooks: {init: {command: [prepare, $GUARDIAN_FOLDER]}}";
+    let own_init = "from: mongodb-basic\nhooks: {init: {command: [prepare, $GUARDIAN_FOLDER]}}";
     for (image, policy_text, may_skip) in
-        [("mongo:8", "from: mongodb-basic@4", true), ("mongo:8", own_init, false), ("postgres:17", FULL, false)]
+        [("mongo:8", "from: mongodb-basic", true), ("mongo:8", own_init, false), ("postgres:17", FULL, false)]
     {
         let (_, stored) = create(image, policy_text);
         let variables = list(&stored, "/spec/template/spec/initContainers/0/env");
@@ -67,6 +67,6 @@ fn the_runner_may_skip_only_the_built_in_check_of_the_data() {
 
 #[test]
 fn the_webhook_says_which_image_cannot_be_guarded() {
-    let (verdict, _) = create("dhi.io/mongodb:8.0", "from: mongodb-basic@4");
+    let (verdict, _) = create("dhi.io/mongodb:8.0", "from: mongodb-basic");
     assert!(verdict.warnings.iter().any(|warning| warning.contains("cannot be guarded")), "{verdict:?}");
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use guardian_objects::names;
 use jiff::SignedDuration;
 use serde_json::json;
 
@@ -10,7 +11,6 @@ use super::hand_overs::{ask, eviction};
 use super::{NOW, facts, policy};
 use crate::admission::{ClusterFacts, Decision, Members, Pod, Question, Reason, StoredObject, Verdict, Wait};
 use crate::ledger::{Episode, Start, State, Unfinished};
-use crate::names;
 
 const REJOIN: &str = "hooks: {rejoin: {command: [rejoin]}}\n";
 const LEASE: &str = "sync-uid-0";

@@ -1,5 +1,6 @@
 //! What belongs to others stays unchanged, and the guardian's part ends up where it belongs, whatever other webhooks do in between.
 
+use guardian_objects::names;
 use guardian_test_json::at_mut;
 use serde_json::{Value, json};
 
@@ -7,7 +8,6 @@ use super::{NOW, ask, body, facts, patched, policy, set, settings};
 use crate::admission::editor::PatchBuilder;
 use crate::admission::tree::Tree;
 use crate::admission::{Decision, Reason, Review, Verdict, judge, validate};
-use crate::names;
 use crate::policy::Policy;
 
 const IMAGE: &str = "guardian:1";

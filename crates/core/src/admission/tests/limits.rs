@@ -2,12 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use guardian_objects::Object;
+use guardian_objects::{Object, names};
 use serde_json::{Value, json};
 
 use super::{ask, body, facts, patched, policy, set};
 use crate::admission::{ClusterFacts, Limits, Question, Review, Verdict, foresee};
-use crate::names;
 
 /// The verdict of a webhook that reads the namespace's limits only if the first verdict asks for them.
 pub(super) fn ask_with_limits(body: &str, known: ClusterFacts, image: &str, limits: Limits) -> Verdict {

@@ -68,7 +68,7 @@ fn a_container_that_is_renamed_in_the_stored_object_keeps_its_own_pre_stop() {
     let mut renamed = stored.clone();
     renamed["spec"]["template"]["spec"]["containers"][0]["name"] = json!("cache");
     let update = |known| patched(&renamed, &ask(&body("UPDATE", &renamed.to_string(), &stored.to_string()), known, "guardian:1"));
-    let record = update(&known)["spec"]["template"]["metadata"]["annotations"][crate::names::INJECTED].to_string();
+    let record = update(&known)["spec"]["template"]["metadata"]["annotations"][guardian_objects::names::INJECTED].to_string();
     assert!(record.contains("spec/containers/cache/lifecycle/preStop") && record.contains("save"), "{record}");
     assert_eq!(update(&facts(None))["spec"]["template"]["spec"]["containers"][0]["lifecycle"], save, "also without a policy");
 }

@@ -1,12 +1,12 @@
 //! The PriorityClass of the built-in policies never keeps a pod from being created, and replaces nothing of the user's.
 
 use guardian_objects::Object;
+use guardian_objects::names::PRIORITY_CLASS;
 use serde_json::{Value, json};
 
 use super::limits::ask_with_limits;
 use super::{body, facts, patched, policy, set};
 use crate::admission::{ClusterFacts, Limits};
-use crate::names::PRIORITY_CLASS;
 
 fn is_written(mut spec: Value, classes: Option<&str>, limits: Limits) -> bool {
     spec["containers"] = json!([{"name": "redis", "image": "redis:7"}]);

@@ -1,5 +1,6 @@
 //! Properties of the rewriting, over generated templates and policies. `PROPTEST_CASES` sets the number of cases.
 
+use guardian_objects::names;
 use proptest::prelude::{
     Just, ProptestConfig, Strategy, any, prop, prop_assert, prop_assert_eq, prop_assume, prop_oneof, proptest,
 };
@@ -12,7 +13,6 @@ use crate::admission::record::{self, InjectionRecord, complete};
 use crate::admission::strip::{self, drop_empties};
 use crate::admission::tree::{Tree, View};
 use crate::admission::{Decision, Limits, Reason, Verdict, digest};
-use crate::names;
 use crate::policy::Policy;
 
 const IMAGE: &str = "guardian:1";

@@ -1,10 +1,10 @@
 //! Deletions in a protected namespace.
 
+use guardian_objects::names;
 use serde_json::{Value, json};
 
 use super::{NOW, facts, policy};
 use crate::admission::{ClusterFacts, Decision, Question, Review, StoredObject, Verdict, validate};
-use crate::names;
 
 const PVC: &str = "PersistentVolumeClaim";
 

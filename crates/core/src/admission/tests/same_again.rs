@@ -1,12 +1,11 @@
 //! A user who applies again what is there already restarts no pod, and gets no warning: after an edit of the policy, an upgrade of the guardian, without the
 //! StatefulSet's pods having been deleted, with `guardian inject`, and by server-side apply.
 
-use guardian_objects::PodTemplate;
+use guardian_objects::{PodTemplate, names};
 use serde_json::{Value, json};
 
 use super::{ask, body, facts, patched, policy, set};
 use crate::admission::{ClusterFacts, Reason, Verdict};
-use crate::names;
 
 const BEFORE: &str = "hooks: {init: {command: [a]}, preStop: {command: [b], timeout: 60s}}";
 const AFTER: &str = "hooks: {preStop: {command: [c], timeout: 90s}}";

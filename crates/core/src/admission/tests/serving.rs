@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use guardian_objects::names;
 use serde_json::{Value, json};
 
 use super::{ask, facts, patched, policy};
 use crate::admission::{ClusterFacts, Decision, Question, Reason, StoredObject, Verdict};
-use crate::names;
 
 const USER: &str = "anna";
 

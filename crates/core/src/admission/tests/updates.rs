@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use guardian_objects::names;
 use serde_json::{Value, json};
 
 use super::{NOW, facts, policy};
 use crate::admission::{ClusterFacts, Decision, Question, Reason, Review, StoredObject, Verdict, validate};
-use crate::names;
 
 const BY: &str = "system:serviceaccount:kube-system:statefulset-controller";
 

@@ -1,12 +1,12 @@
 //! What keeps a StatefulSet from starting while its first volume is restored, and what records how far that restore has come.
 
+use guardian_objects::names::{RESTORE as LABEL, RESTORING};
 use guardian_objects::{Pod, StatefulSet, entries, metadata};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{self, PodSchedulingGate, PodSpec};
 use serde_json::json;
 
 use crate::backup::jobs::{self, Limits};
-use crate::names::{RESTORE as LABEL, RESTORING};
 
 /// The value of the label [`LABEL`] for such a pod.
 pub const PLACEHOLDER: &str = "placeholder";

@@ -6,13 +6,13 @@ use std::collections::BTreeMap;
 use std::fmt::{self, Display, Formatter};
 use std::ops::RangeInclusive;
 
+use guardian_objects::quantity::counted;
 use jiff::Timestamp;
+use selection::Selection;
 use serde::Serialize;
 
 use super::facts::Facts;
 use super::wal::{Commit, Event, File, Record};
-use crate::quantity::counted;
-use selection::Selection;
 
 /// The files of PostgreSQL's own catalogues have lower numbers.
 const FIRST_OWN_FILE: u32 = 16384;

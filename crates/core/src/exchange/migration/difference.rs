@@ -2,8 +2,9 @@
 
 use std::fmt::{self, Display, Formatter};
 
+use guardian_objects::sha256;
+
 use crate::backup::inventory::Inventory;
-use crate::sha256;
 
 /// The variants are in the order in which they matter.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,12 +1,11 @@
 //! The StatefulSet to which the data moves, and what its copy needs.
 
-use guardian_objects::{Mount, NamespaceLimits, Object, PodSpec, StatefulSet};
+use guardian_objects::{Mount, NamespaceLimits, Object, PodSpec, StatefulSet, names};
 use serde_json::json;
 
 use crate::exchange::pods::empty_directory;
 use crate::exchange::resources::without_cpu_limit;
 use crate::image_programs::add_busybox;
-use crate::names;
 use crate::policy::Policy;
 use crate::recognition::{Arrangement, Recognised, recognise};
 

@@ -16,7 +16,7 @@ fn database(image: &str, replicas: u32, script: &str) -> StatefulSet {
 
 fn policy_with(body: &str) -> Policy {
     let text = format!("apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\n{body}");
-    policy::parse("db", &[(crate::names::POLICY_KEY.to_owned(), text)].into()).unwrap()
+    policy::parse("db", &[(guardian_objects::names::POLICY_KEY.to_owned(), text)].into()).unwrap()
 }
 
 fn restore<'a>(set: &'a StatefulSet, policy: &'a Policy) -> DumpRestore<'a> {

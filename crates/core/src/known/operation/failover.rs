@@ -3,16 +3,17 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::ledger::{Failover, Stage, Verdict};
-use crate::lifecycle::OUT_OF_SERVICE;
-use crate::problem::{Kind, Problem, State};
-use crate::{names, reason};
+use guardian_objects::names;
 use jiff::{SignedDuration, Timestamp};
 
 use super::{Operation, Phase};
 use crate::known::namespace::time;
 use crate::known::pod::PodSummary;
 use crate::known::set::SetSummary;
+use crate::ledger::{Failover, Stage, Verdict};
+use crate::lifecycle::OUT_OF_SERVICE;
+use crate::problem::{Kind, Problem, State};
+use crate::reason;
 
 const FAILOVER: &str = "failover";
 /// How long a failover stays in the list of problems after its end.

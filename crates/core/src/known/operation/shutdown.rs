@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::quantity::counted;
-use crate::reason;
+use guardian_objects::quantity::counted;
 
 use super::{Operation, Phase};
 use crate::known::set::SetSummary;
+use crate::reason;
 
 const SHUTDOWN: &str = "shutdown";
 

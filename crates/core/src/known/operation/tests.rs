@@ -1,8 +1,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::names;
-use guardian_objects::{Pod, StatefulSet};
+use guardian_objects::{Pod, StatefulSet, names};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1 as core;
 use serde_json::{Value, json};

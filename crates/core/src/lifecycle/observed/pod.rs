@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use guardian_objects::names;
 use jiff::Timestamp;
 
 use super::around::ShedRequest;
@@ -9,7 +10,6 @@ use super::resources::{Resizing, Resources};
 use super::toggles::Toggles;
 use crate::capacity::LastWords;
 use crate::ledger::Start;
-use crate::names;
 use crate::pending::Obstacle;
 use crate::persistence::Volumes;
 

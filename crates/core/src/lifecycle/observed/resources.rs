@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use guardian_objects::quantity;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Value};
 
 use crate::policy::Resource;
-use crate::quantity;
 
 /// Amounts of the resources that can be changed in place: thousandths of a core, and bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use guardian_hook::protocol::{Outcome, Refusal, RunResult};
 use guardian_objects::LabelSelector;
+use guardian_objects::gitops::{Advice, GitOps};
 use jiff::{SignedDuration, Timestamp};
 
 use super::around::{Budget, Service};
@@ -17,7 +18,6 @@ use super::pod::{Departed, Pod};
 use super::writes::WriteReport;
 use crate::backup::announcement::Announcement;
 use crate::capacity::Metered;
-use crate::gitops::{Advice, GitOps};
 use crate::ledger::VolumeSnapshot;
 use crate::role::RoleReport;
 

@@ -10,7 +10,6 @@ use guardian_hook::protocol::Outcome;
 use jiff::{SignedDuration, Timestamp};
 
 use super::recreate;
-use crate::backup::built_in::with_watched_programs;
 use crate::ledger::names::{self, COMMAND, RECREATE};
 use crate::ledger::{Episode, Start, State, Verdict};
 use crate::lifecycle::driver::attempt::{self, HookEnd, HookState};
@@ -166,7 +165,7 @@ pub fn find(policy: &Policy, asked: &str) -> Result<Command, Refused> {
     let hook = hooks.get(name).copied().filter(|_| is_hook);
     let (name, found) = match (task, hook) {
         (Some(_), Some(_)) => return Err(Refused::Ambiguous { policy: policy.name.clone(), name: name.to_owned() }),
-        (Some(task), None) => (format!("tasks.{name}"), with_watched_programs(name, task.clone())),
+        (Some(task), None) => (format!("tasks.{name}"), task.clone()),
         (None, Some(hook)) => match not_by_hand(name) {
             Some(why) => return Err(Refused::NotByHand { name: format!("hook {name}"), why }),
             None => (name.to_owned(), hook.clone()),

@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use guardian_objects::quantity;
 use jiff::SignedDuration;
 
 use crate::ledger::{Resize, Verdict};
@@ -16,7 +17,6 @@ use crate::lifecycle::driver::view::{Next, View, later};
 use crate::lifecycle::observed::resources::{Amounts, Resizing, Resources};
 use crate::lifecycle::observed::{Node, Pod};
 use crate::policy::{Growth, Resource, Stride};
-use crate::quantity;
 
 /// Name of this action, where other episodes name a hook.
 pub(super) const NAME: &str = "resize";

@@ -9,7 +9,11 @@
 
 mod members;
 
+use guardian_objects::names::INIT_HOOK;
 use jiff::SignedDuration;
+pub(super) use members::scaled_in;
+use members::{Members, is_left_out, waiting};
+pub(in crate::lifecycle) use members::{unheard, unseen};
 
 use super::bootstrap;
 use crate::ledger::names::{RECREATE, RESTART};
@@ -23,12 +27,8 @@ use crate::lifecycle::driver::scenario::{OpenEpisode, Scenario};
 use crate::lifecycle::driver::step::Step;
 use crate::lifecycle::driver::view::{Next, View, later, note, step};
 use crate::lifecycle::observed::Pod;
-use crate::names::INIT_HOOK;
 use crate::policy::Hook;
 use crate::reason;
-pub(super) use members::scaled_in;
-use members::{Members, is_left_out, waiting};
-pub(in crate::lifecycle) use members::{unheard, unseen};
 
 // The pod waits in its init container, and what was in progress before cannot go on until it has started.
 pub(crate) const SCENARIO: Scenario =

@@ -11,7 +11,10 @@ mod key;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+pub use freeze::thaws;
+use guardian_objects::quantity;
 use jiff::{SignedDuration, Timestamp};
+use key::{NAME, rule_of, subject};
 
 use super::{hand_over, recreate, resize, traffic};
 use crate::ledger::names::{FREEZE, RECREATE, SWITCHOVER};
@@ -25,10 +28,7 @@ use crate::lifecycle::driver::{attempt, data_origin, repeats, target};
 use crate::lifecycle::observed::Pod;
 use crate::lifecycle::observed::gauge::{Gauge, rule_key};
 use crate::policy::{Action, Budget, Condition, Growth, Resource, Rule};
-use crate::{quantity, reason};
-
-pub use freeze::thaws;
-use key::{NAME, rule_of, subject};
+use crate::reason;
 
 // More memory runs nothing in the pod, and may be what a task needs to end.
 pub(crate) const SCENARIO: Scenario =

@@ -66,6 +66,7 @@ pub fn hook(policy: &Policy) -> Hook {
             on_failure: OnFailure::Continue,
             parallel: true,
             first_start: false,
+            only_checks: false,
             env: BTreeMap::new(),
             wait: None,
             alive: None,

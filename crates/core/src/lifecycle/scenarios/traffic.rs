@@ -61,7 +61,7 @@ pub(crate) fn correct(view: &View<'_>, decision: &mut Decision) {
             Some(_) if !labelled => format!(
                 "Service {name} sends to all pods until each of them has the label {}, which is added with the next template \
                  change",
-                crate::names::SERVING
+                guardian_objects::names::SERVING
             ),
             Some(_) => continue,
         };

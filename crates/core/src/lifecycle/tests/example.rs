@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 
 use guardian_hook::protocol::{Outcome, RunResult, Tail, valid_run_id};
+use guardian_objects::names::{POLICY_KEY, SCALE_IN_PREFIX};
+use guardian_objects::quantity;
 use jiff::{SignedDuration, Timestamp};
 
 use crate::ledger::{Ledger, Record};
 use crate::lifecycle::{
     Container, Decision, Departed, Observed, Pod, RunEnd, ScaleIn, Set, Step, Terminated, Upkeep, command, decide,
 };
-use crate::names::{POLICY_KEY, SCALE_IN_PREFIX};
 use crate::policy::{self, API_VERSION, KIND, Policy};
-use crate::quantity;
 use crate::reason;
 
 pub(in crate::lifecycle) const OK: RunResult = RunResult::Exited { code: 0 };

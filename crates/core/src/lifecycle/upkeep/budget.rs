@@ -5,12 +5,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use guardian_objects::names;
 use jiff::SignedDuration;
 
 use crate::lifecycle::driver::view::{Decision, View, later};
 use crate::lifecycle::observed::around::{Budget, BudgetChange, Limit};
 use crate::lifecycle::observed::{Observed, Pod};
-use crate::names;
 use crate::policy::{Policy, Quorum, Requirement};
 use crate::reason;
 

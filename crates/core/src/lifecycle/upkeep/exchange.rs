@@ -1,10 +1,11 @@
 //! Suspends the controller's work while an exchange of the data keeps the pods stopped, and reports that exchange.
 
+use guardian_objects::names;
+
 use crate::ledger::ExchangeStage;
 use crate::lifecycle::driver::step::Step;
 use crate::lifecycle::driver::view::{Decision, Upkeep, View};
 use crate::lifecycle::observed::Pod;
-use crate::names;
 use crate::reason::Hold;
 
 /// This runs last, because it takes back what the others have decided.

@@ -5,6 +5,7 @@
 
 mod steps;
 
+use guardian_objects::quantity::size;
 use jiff::SignedDuration;
 
 use crate::ledger::{Expansion, Record, Verdict};
@@ -13,7 +14,6 @@ use crate::lifecycle::driver::step::Step;
 use crate::lifecycle::driver::view::{Decision, View, later};
 use crate::lifecycle::observed::disk::Disk;
 use crate::policy::{Policy, Rule};
-use crate::quantity::size;
 use crate::reason::{self, Hold};
 
 const NAME: &str = "resize";

@@ -12,8 +12,7 @@ use crate::lifecycle::driver::data_origin::{self, DataOrigin};
 use crate::lifecycle::driver::step::Step;
 use crate::lifecycle::driver::view::{Decision, Relabel, View, later};
 use crate::lifecycle::observed::{Observed, Pod};
-use crate::names::POLICY_KEY;
-use crate::policy::{Engine, Hook, Policy};
+use crate::policy::{Hook, Policy};
 use crate::reason;
 use crate::role::{self, Assignment, Candidate, Claim, Last, Single};
 
@@ -137,11 +136,8 @@ fn report_unknown(view: &View<'_>, policy: &Policy, decision: &mut Decision) {
         |role: &str| known.contains(role) || observed.vacant.contains_key(role) || view.ledger.holders.contains_key(role);
     let late = said.iter().map(|(_, since)| later(*since, MISSING)).max().unwrap_or(view.now);
     // A basic policy also fits a StatefulSet whose primary is in another one.
-    let basic = policy
-        .engine()
-        .filter(|_| policy.is_basic())
-        .and_then(|(name, version)| Engine::find(name)?.data(version)?.get(POLICY_KEY));
-    let is_built_in = |role: &str| basic.is_some_and(|text| text.contains(&format!("\"role:{role}\"")));
+    let basic = policy.engine().filter(|engine| engine.is_basic());
+    let is_built_in = |role: &str| basic.is_some_and(|engine| engine.policy_contains(&format!("\"role:{role}\"")));
     for (place, role) in named(policy).into_iter().filter(|(_, role)| !is_known(role) && !is_built_in(role)) {
         if view.now < late {
             return decision.look_again(late);

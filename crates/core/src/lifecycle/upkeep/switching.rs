@@ -1,13 +1,13 @@
 //! Moves the Services of the primary with one change of their endpoints: they [select the new primary by name](crate::switching) while
 //! the role labels move.
 
+use guardian_objects::names;
 use jiff::SignedDuration;
 
 use super::roles;
 use crate::lifecycle::driver::view::{Decision, Relabel, View, later};
 use crate::lifecycle::observed::Pod;
 use crate::lifecycle::observed::around::{Service, SwitchChange};
-use crate::names;
 use crate::switching::Switch;
 
 /// How long a Service selects the pod by name. Kubernetes must have seen the new label before it sees the usual selector again.

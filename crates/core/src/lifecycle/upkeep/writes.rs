@@ -74,7 +74,7 @@ fn has_primary_elsewhere(view: &View<'_>) -> bool {
 
 /// Whether the server runs, and has only refused the check's own login. That says nothing about the application's.
 fn is_about_login(policy: &Policy, why: &str) -> bool {
-    let database = policy.engine().and_then(|(engine, _)| Database::of_engine(engine));
+    let database = policy.engine().and_then(|engine| Database::of_engine(engine.name));
     says_login_was_refused(why) || database.is_some_and(|database| database.has_refused_login(why))
 }
 
@@ -128,7 +128,7 @@ fn misdirected_service(view: &View<'_>, policy: &Policy) -> Option<String> {
     Some(format!(
         "the Service {service} leads to pod {pod}, but the primary is {}. Select the label `{}: {}` in that Service in place of the pod, or set `role.pinned: move` in the policy",
         primary.name,
-        crate::names::ROLE,
+        guardian_objects::names::ROLE,
         primary.role.as_deref()?
     ))
 }

@@ -300,20 +300,19 @@
 - {case: a failover with one replica, policy: *failover, set: {spec.podManagementPolicy: Parallel, spec.replicas: 2}, finds: [failover-weak Set(0) spec]}
 - {case: a failover beside Patroni, policy: *failover, set: {container.image: 'zalando/spilo-16:3.2'}, finds: [second-failover Set(0)]}
 - {case: a failover of Galera, policy: *failover, set: {container.image: mariadb, container.args: [--wsrep-on]}, finds: [second-failover Set(0)]}
-- {case: a version that can lose data, policy: {from: redis@1},
-   finds: [engine-changed Policy(0), engine-changed Policy(0), engine-changed Policy(0), engine-changed Policy(0), engine-unsafe Policy(0)]}
+- {case: a number that runs the present text, policy: {from: redis@1}}
+- {case: a number that keeps its text and for which a need is only a warning, policy: {from: mongodb@1}, set: {spec.podManagementPolicy: Parallel},
+   finds: [engine-unsafe Policy(0), engine-needs Set(0) spec]}
 - {case: a guarded update with the strategy Recreate, policy: {update: {strategy: guarded}}, set: {spec.updateStrategy: {type: Recreate}},
    finds: [update-by-recreate Set(0) spec.updateStrategy]}
 - {case: all at once with the strategy Recreate, policy: {update: {strategy: recreate}}, set: {spec.updateStrategy: {type: Recreate}}}
-- {case: a server that is older than the policy supports, policy: {from: redis@5}, set: {container.image: 'redis:6.2.7'},
+- {case: a server that is older than the policy supports, policy: {from: redis}, set: {container.image: 'redis:6.2.7'},
    finds: [server-too-old Set(0) spec.template.spec.containers]}
-- {case: the oldest server that the policy supports, policy: {from: redis@5}, set: {container.image: 'redis:7.0.1'}}
-- {case: what an engine needs, policy: {from: redis@5}}
-- {case: what a first version needs is only a warning, policy: {from: redis@1}, set: {container.ports: [{containerPort: 6380}]},
-   finds: [engine-changed Policy(0), engine-changed Policy(0), engine-changed Policy(0), engine-changed Policy(0), engine-unsafe Policy(0), engine-needs Set(0) spec]}
-- {case: data outside of the volume, policy: {from: kafka@2, with: {dataFolder: /database}}, set: {spec.podManagementPolicy: Parallel},
+- {case: the oldest server that the policy supports, policy: {from: redis}, set: {container.image: 'redis:7.0.1'}}
+- {case: what an engine needs, policy: {from: redis}}
+- {case: data outside of the volume, policy: {from: kafka, with: {dataFolder: /database}}, set: {spec.podManagementPolicy: Parallel},
    finds: [engine-cannot-work Set(0) spec]}
-- {case: the folder that the configuration names, policy: &kafka {from: kafka@2, with: {dataFolder: /data/logs}},
+- {case: the folder that the configuration names, policy: &kafka {from: kafka, with: {dataFolder: /data/logs}},
    set: &configured {spec.podManagementPolicy: Parallel, container.image: kafka, pod.volumes: [{name: config, configMap: {name: config}}]},
    others: [{kind: ConfigMap, metadata: {name: config}, data: {a: log.dirs=/data/logs}}]}
 - {case: another folder than the configuration names, policy: *kafka, set: *configured,
@@ -322,21 +321,21 @@
    others: [{kind: ConfigMap, metadata: {name: config}, data: {a: 'listener.security.protocol.map=CLIENT:SASL_SSL'}}], finds: [engine-needs Set(0) spec]}
 - {case: another port, policy: *kafka, set: {spec.podManagementPolicy: Parallel, container.ports: [{containerPort: 9192}]},
    finds: [engine-cannot-work Set(0) spec]}
-- {case: an option that is nowhere, policy: &mongodb {from: mongodb@5}, set: {spec.podManagementPolicy: Parallel}, finds: [engine-cannot-work Set(0) spec]}
+- {case: an option that is nowhere, policy: &mongodb {from: mongodb}, set: {spec.podManagementPolicy: Parallel}, finds: [engine-cannot-work Set(0) spec]}
 - {case: an option that may be in a ConfigMap that is not given, policy: *mongodb, finds: [engine-needs Set(0) spec],
    set: &with-file {spec.podManagementPolicy: Parallel, pod.volumes: [{name: config, configMap: {name: config}}]}}
 - {case: an option in a ConfigMap, policy: *mongodb, set: *with-file, others: [{kind: ConfigMap, metadata: {name: config}, data: {a: 'replSetName: rs0'}}]}
-- {case: a policy for another database, policy: {from: mysql@5}, set: {container.image: 'redis:7'}, finds: [wrong-database Set(0) metadata.labels]}
-- {case: a policy for a server with the same protocol, policy: {from: redis@5}, set: {container.image: eqalpha/keydb}}
-- {case: hooks in the exporter, policy: {from: redis@5}, set: {pod.containers: [{name: metrics, image: redis_exporter}, {name: db, image: redis}]},
+- {case: a policy for another database, policy: {from: mysql}, set: {container.image: 'redis:7'}, finds: [wrong-database Set(0) metadata.labels]}
+- {case: a policy for a server with the same protocol, policy: {from: redis}, set: {container.image: eqalpha/keydb}}
+- {case: hooks in the exporter, policy: {from: redis}, set: {pod.containers: [{name: metrics, image: redis_exporter}, {name: db, image: redis}]},
    finds: [wrong-database Set(0) spec.template.spec.containers.0]}
-- {case: a full policy beside Sentinel, policy: {from: redis-failover@6}, finds: [engine-conflict Set(0) spec],
+- {case: a full policy beside Sentinel, policy: {from: redis-failover}, finds: [engine-conflict Set(0) spec],
    set: &sentinel {pod.containers: [{name: db, image: redis}, {name: watch, image: redis, command: [redis-sentinel, /data/watch.conf]}]}}
-- {case: the basic policy beside Sentinel, policy: {from: redis-basic@5}, set: *sentinel, finds: [engine-conflict Set(0) spec]}
-- {case: the policy for Sentinel, policy: {from: redis-sentinel@5}, set: *sentinel}
-- {case: the policy for Sentinel without one, policy: {from: redis-sentinel@5}, set: {container.image: redis}, finds: [engine-conflict Set(0) spec]}
-- {case: a Sentinel that the policy names, policy: {from: redis-sentinel@5, with: {sentinelHost: watch}}, set: {container.image: redis}}
-- {case: a Sentinel elsewhere that the policy does not name, policy: {from: redis-sentinel@5}, finds: [engine-cannot-work Set(0) spec],
+- {case: the basic policy beside Sentinel, policy: {from: redis-basic}, set: *sentinel, finds: [engine-conflict Set(0) spec]}
+- {case: the policy for Sentinel, policy: {from: redis-sentinel}, set: *sentinel}
+- {case: the policy for Sentinel without one, policy: {from: redis-sentinel}, set: {container.image: redis}, finds: [engine-conflict Set(0) spec]}
+- {case: a Sentinel that the policy names, policy: {from: redis-sentinel, with: {sentinelHost: watch}}, set: {container.image: redis}}
+- {case: a Sentinel elsewhere that the policy does not name, policy: {from: redis-sentinel}, finds: [engine-cannot-work Set(0) spec],
    set: {container.image: redis, container.command: [sh, -c, 'redis-cli -h watch sentinel get-master-addr-by-name main']}}
 - {case: a start script that only mentions Sentinel, policy: &lossy {role: {command: [role]}, protect: {spread: [zone]},
      hooks: {rejoin: {command: [follow]}, fence: {command: [let-go], target: all}, failover: {command: [take-over], loss: unreplicated}}},
@@ -349,13 +348,13 @@
    finds: [pinned-service Service(0) spec.selector]}
 - {case: a Service for the first pod that is moved, set: {container.image: redis}, service: *pinned,
    policy: {role: {command: [role], pinned: move}, hooks: {switchover: {command: [hand-over], target: "role:primary"}}}}
-- {case: a Service for the first pod and a primary that stays, policy: {from: redis-basic@5}, set: {container.image: redis}, service: *pinned}
+- {case: a Service for the first pod and a primary that stays, policy: {from: redis-basic}, set: {container.image: redis}, service: *pinned}
 - {case: a Service for the first pod of a database whose clients find the leader, policy: *hands-over, set: {container.image: etcd}, service: *pinned}
-- {case: the timeouts of a built-in policy, policy: {from: redis@5}, set: {container.livenessProbe: {tcpSocket: {port: 6379}}, container.resources: {}}}
-- {case: a script that is replaced, policy: {from: redis@5, hooks: {bootstrap: {command: [mine]}}}, finds: [engine-changed Policy(0)]}
-- {case: passwords only as hashes, policy: &redis-basic {from: redis-basic@5}, finds: [engine-cannot-work Set(0) spec],
+- {case: the timeouts of a built-in policy, policy: {from: redis}, set: {container.livenessProbe: {tcpSocket: {port: 6379}}, container.resources: {}}}
+- {case: a script that is replaced, policy: {from: redis, hooks: {bootstrap: {command: [mine]}}}, finds: [engine-changed Policy(0)]}
+- {case: passwords only as hashes, policy: &redis-basic {from: redis-basic}, finds: [engine-cannot-work Set(0) spec],
    set: &hashed {pod.initContainers: &hashes [{name: users, command: [sh, -c, 'echo "user default on #$HASH +@all" >>"$ACL"; echo tls-key-file /tls/a.key']}]}}
-- {case: hashes and a password file that the policy names, policy: {from: redis-basic@5, with: {passwordFile: /run/login}}, set: *hashed}
+- {case: hashes and a password file that the policy names, policy: {from: redis-basic, with: {passwordFile: /run/login}}, set: *hashed}
 - {case: hashes and a password in a variable, policy: *redis-basic, set: {pod.initContainers: *hashes, container.env: [{name: REDISCLI_AUTH}]}}
 - {case: hashes and a user with a plain password, policy: *redis-basic, set: {pod.initContainers: *hashes, container.args: [--user, admin, 'on', '>one']}}
 - {case: hashes and a mounted Secret, policy: *redis-basic,
@@ -363,6 +362,6 @@
      container.volumeMounts: [{name: data, mountPath: /data}, {name: secret, mountPath: /login}]}}
 - {case: hashes and only the Secret for TLS, policy: *redis-basic, finds: [engine-cannot-work Set(0) spec],
    set: {pod.initContainers: *hashes, pod.volumes: *secret, container.volumeMounts: [{name: data, mountPath: /data}, {name: secret, mountPath: /tls}]}}
-- {case: an image without a shell, policy: {from: etcd-basic@4}, set: &no-shell {container.image: 'quay.io/coreos/etcd:v3.6.0'},
+- {case: an image without a shell, policy: {from: etcd-basic}, set: &no-shell {container.image: 'quay.io/coreos/etcd:v3.6.0'},
    finds: [engine-cannot-work Set(0) spec]}
-- {case: a shell for that image, policy: {from: etcd-basic@4, inject: {shell: 'busybox:1.37-musl'}}, set: *no-shell}
+- {case: a shell for that image, policy: {from: etcd-basic, inject: {shell: 'busybox:1.37-musl'}}, set: *no-shell}

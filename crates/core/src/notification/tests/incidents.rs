@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use expect_test::{ExpectFile, expect_file};
-use guardian_objects::{Pod, StatefulSet};
+use guardian_objects::{Pod, StatefulSet, names};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::{Value, json};
@@ -13,7 +13,6 @@ use super::Chat;
 use crate::capacity::Shortage;
 use crate::known::{self, Namespace, PodSummary, Policies, SetSummary, StoredLedger};
 use crate::ledger::PodUse;
-use crate::names;
 use crate::notification::Observed;
 use crate::policy::Thresholds;
 use crate::problem::{Problem, Severity};

@@ -29,11 +29,6 @@ pub struct Card {
     /// Only the generator reads this key.
     #[serde(rename = "commands")]
     _commands: Option<IgnoredAny>,
-    /// Only the generator reads this key.
-    #[serde(rename = "stages")]
-    _stages: Option<IgnoredAny>,
-    /// The versions of its policy, from 1 on.
-    pub versions: Vec<Version>,
     /// What a policy may say in `with`.
     #[serde(default)]
     pub with: BTreeMap<String, Setting>,
@@ -43,8 +38,9 @@ pub struct Card {
     /// The parts of the policy that cannot work with some settings. `guardian new` leaves them out.
     #[serde(default)]
     pub unusable: Vec<Unusable>,
-    /// For a full policy: the first version that works with a headless Service which has only ready pods. All basic policies do.
-    pub finds_unready_pods_since: Option<usize>,
+    /// For a full policy: whether it works with a headless Service that has only ready pods. All basic policies do.
+    #[serde(default)]
+    pub finds_unready_pods: bool,
 }
 
 /// Who creates the data, manages the members and chooses the primary.
@@ -66,25 +62,6 @@ pub struct Unusable {
     /// Phrases, of which the settings of such a pod have one.
     #[serde(rename = "if")]
     pub given: Vec<String>,
-}
-
-/// A version of an engine's policy.
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-pub struct Version {
-    /// The [revision](crate::policy::Policy::revision) of a policy with only `from` and the example's values.
-    pub revision: String,
-    /// The SHA-256 of its manifest, once it is released. The generator refuses to change that manifest.
-    pub released: Option<String>,
-    /// What was wrong with the one before it.
-    #[serde(default)]
-    pub corrects: String,
-    /// How this version can lose data or leak a password, as a clause that follows its name. Its users are warned.
-    pub harm: Option<String>,
-    /// The earlier versions beside whose `init` and `preStop` its other hooks are tested to work. Pods keep these two hooks until
-    /// their template changes, so a test requires every earlier version here.
-    #[serde(default)]
-    pub works_beside: Vec<usize>,
 }
 
 /// A key of `with`.
@@ -136,8 +113,6 @@ pub struct Need {
     /// Only if the `spec` has one of these words.
     #[serde(rename = "if")]
     pub given: Vec<String>,
-    /// The versions of the policy that need it. Empty for all.
-    pub versions: Vec<usize>,
     /// Whether the scripts may work all the same, because of something that manifests do not show. Then lint only warns.
     pub uncertain: bool,
     /// What to write.

@@ -1,8 +1,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::names::POLICY_KEY;
-use crate::policy::{Approvals, Engine, MAX_WAITING_BYTES, Policies, Policy, Program, Setting, digest, parse, written_out};
+use guardian_objects::names::POLICY_KEY;
+
+use crate::policy::{Approvals, Engine, MAX_WAITING_BYTES, Policies, Policy, Program, Setting, parse, written_out};
 
 /// A policy whose third line is the first of `body`.
 fn data(body: &str) -> BTreeMap<String, String> {
@@ -12,49 +13,64 @@ fn data(body: &str) -> BTreeMap<String, String> {
     )])
 }
 
-const POSTGRES: &str = "from: postgres@1\nwith: {primaryService: db-rw}";
+const POSTGRES: &str = "from: postgres\nwith: {primaryService: db-rw}";
 
 fn postgres(more: &str) -> Policy {
     parse("db", &data(&format!("{POSTGRES}\n{more}"))).unwrap_or_else(|invalid| panic!("{invalid}"))
 }
 
+/// Only the digest differs, and what `lint` says about replaced scripts.
 #[test]
-fn a_released_version_never_changes() {
-    let mut changed = Vec::new();
+fn a_policy_that_is_written_out_is_the_same_policy() {
     for engine in Engine::all() {
         let with: Vec<String> = engine.card.with.iter().map(|(key, setting)| format!("{key}: {}", setting.example)).collect();
-        for (version, card) in (1..).zip(&engine.card.versions) {
-            let from = format!("{}@{version}", engine.name);
-            let policy = parse("db", &data(&format!("from: {from}\nwith: {{{}}}", with.join(", "))));
-            let policy = policy.unwrap_or_else(|invalid| panic!("{from}: {invalid}"));
-            assert_eq!(policy.warnings().collect::<Vec<_>>(), [""; 0], "{from}");
-            let together =
-                "its other hooks change at once, so they must be tested beside the `init` and `preStop` of each earlier version";
-            assert_eq!(card.works_beside, (1..version).collect::<Vec<_>>(), "{from}: {together}");
-            let is_newest = version == engine.card.versions.len();
-            assert!(
-                policy.harm().is_none_or(|harm| !is_newest && harm.len() <= 200),
-                "{from}: an admission warning has 200 bytes"
-            );
-            changed.extend((policy.revision != card.revision).then(|| format!("{from} {}", policy.revision)));
+        for keys in ["selector: {matchLabels: {app: db}}", "without: [drill]", "tasks: {mine: {command: [mine]}}"] {
+            let short = data(&format!("from: {}\nwith: {{{}}}\n{keys}", engine.name, with.join(", ")));
+            let long = written_out(&short).unwrap();
+            assert!(!long[POLICY_KEY].contains("from:") && written_out(&long).unwrap() == long, "{}", engine.name);
+            let [mut of_short, of_long] = [&short, &long].map(|data| parse("db", data).unwrap());
+            assert_eq!(of_short.warnings().collect::<Vec<_>>(), [""; 0], "{}", engine.name);
+            assert_ne!(of_short.digest, of_long.digest);
+            of_short.digest.clone_from(&of_long.digest);
+            of_short.revision.clone_from(&of_long.revision);
+            // Only a drill gets this value, so a copy cannot show that its policy had it.
+            of_short.origin.as_mut().unwrap().with.remove("drillPort");
+            assert_eq!(of_short.origin, of_long.origin, "{keys}");
+            assert!(of_short == of_long, "{}: {keys}", engine.name);
         }
     }
-    assert_eq!(changed, [""; 0], "write the revision into `versions` of engine.yaml. A released version needs a new entry");
 }
 
 #[test]
-fn the_policy_is_the_text_that_is_written_out() {
-    let short = data(&format!("{POSTGRES}\nselector: {{matchLabels: {{app: db}}}}"));
-    let long = written_out(&short).unwrap();
-    assert!(!long[POLICY_KEY].contains("from:") && long.contains_key("take-over.sh"), "{long:?}");
-    let [of_short, of_long] = [&short, &long].map(|data| parse("db", data).unwrap());
-    assert_eq!(Policy { origin: None, ..of_short }, of_long);
-    assert_eq!((digest(&short), written_out(&long).unwrap()), (of_long.digest, long));
+fn only_the_built_in_check_of_the_data_may_be_skipped() {
+    for (keys, own_script, only_checks) in [
+        ("", None, true),
+        ("hooks: {init: {timeout: 1m, script: check-data.sh}}", None, true),
+        ("", Some("check-data.sh"), false),
+        ("hooks: {init: {script: mine.sh}}", Some("mine.sh"), false),
+        ("hooks: {init: {command: [prepare]}}", None, false),
+        ("hooks: {init: {command: [check], onlyChecks: true}}", None, true),
+    ] {
+        let mut short = data(&format!("from: postgres-basic\n{keys}"));
+        short.extend(own_script.map(|name| (name.to_owned(), "#!/bin/sh\n".to_owned())));
+        for data in [written_out(&short).unwrap(), short] {
+            assert_eq!(parse("db", &data).unwrap().hooks.init.unwrap().only_checks, only_checks, "{keys} {own_script:?}");
+        }
+    }
+}
+
+#[test]
+fn a_built_in_rule_is_left_out_with_its_metric_or_its_task() {
+    let rules = |keys: &str| Vec::from_iter(postgres(keys).rules.into_iter().map(|rule| rule.name));
+    assert_eq!(rules("without: [tasks]"), ["lost-its-primary"]);
+    assert_eq!(rules("without: [metrics]"), [""; 0]);
+    let mentioned = data(&format!("{POSTGRES}\nwithout: [metrics]\nrules: [{{name: lost-its-primary, do: [rejoin]}}]"));
+    assert!(parse("db", &mentioned).unwrap_err().to_string().contains("there is no `postgres_follows`"));
 }
 
 #[test]
 fn nothing_of_the_examples_own_set_is_taken_over() {
-    let policy = parse("db", &data("from: redis@1")).unwrap();
+    let policy = parse("db", &data("from: redis")).unwrap();
     assert_eq!((policy.selector, policy.container, policy.protect.priority_class_name), Default::default());
 }
 
@@ -70,8 +86,9 @@ fn own_keys_win_one_by_one() {
     let rejoin = policy.hooks.rejoin.as_ref().unwrap();
     assert_eq!((&rejoin.program, rejoin.timeout.as_secs()), (&Program::Command(vec!["mine".to_owned()]), 12 * 3600));
     let metrics: Vec<(&str, u64)> = policy.metrics.iter().map(|metric| (metric.name.as_str(), metric.every.as_secs())).collect();
-    assert_eq!(metrics, [("postgres_follows", 60), ("size", 15)]);
-    assert_eq!((policy.rules.len(), policy.rules[0].actions.len(), policy.hooks.shutdown.is_some()), (1, 2, true));
+    assert_eq!((metrics.first(), metrics.last()), (Some(&("postgres_follows", 60)), Some(&("size", 15))));
+    assert_eq!(policy.rules.len(), postgres("").rules.len());
+    assert_eq!((policy.rules.last().unwrap().actions.len(), policy.hooks.shutdown.is_some()), (2, true));
     assert_eq!(policy.origin.unwrap().replaced, ["replaced.sh"]);
 }
 
@@ -87,7 +104,7 @@ fn a_script_of_the_same_name_replaces_that_of_the_engine() {
 fn without_takes_parts_out_with_their_scripts() {
     let without = "without: [fence, failover, rules.lost-its-primary, protect.minReplicas]";
     let policy = postgres(without);
-    assert_eq!((policy.hooks.fence, policy.rules.len(), policy.protect.min_replicas), (None, 0, None));
+    assert_eq!((policy.hooks.fence, policy.rules.len(), policy.protect.min_replicas), (None, postgres("").rules.len() - 1, None));
     assert_eq!(policy.origin.unwrap().replaced, [""; 0]);
     assert!(!written_out(&data(&format!("{POSTGRES}\n{without}"))).unwrap().contains_key("let-go.sh"));
 }
@@ -97,7 +114,9 @@ fn values_reach_the_commands_that_name_them_as_variables() {
     let policy = postgres("");
     let given =
         policy.hooks.all().into_iter().filter(|(_, hook)| hook.env.get("PRIMARY_SERVICE").is_some_and(|it| it == "db-rw"));
-    assert_eq!(given.map(|(name, _)| name).collect::<Vec<_>>(), ["init", "position", "preStop", "rejoin", "switchover"]);
+    let given: Vec<&str> = given.map(|(name, _)| name).collect();
+    assert!(["init", "position", "preStop", "rejoin", "switchover"].iter().all(|name| given.contains(name)), "{given:?}");
+    assert!(!given.contains(&"restart"));
     assert!(policy.programs().iter().all(|(_, program)| !format!("{program:?}").contains("db-rw")));
 }
 
@@ -105,11 +124,12 @@ fn values_reach_the_commands_that_name_them_as_variables() {
 fn the_users_text_stays_as_it_is_however_it_is_written() {
     let task = r#"tasks: {a: &a {command: [1.10, 0x10, 1e3, "null", '', a b, "x: #y\n\t\u0085é'\"\\", -c], env: {A: 007}}, b: {<<: *a, timeout: 1m}}"#;
     let alone = parse("db", &data(task)).unwrap().tasks;
-    assert_eq!(postgres(task).tasks, alone);
+    let merged = postgres(task).tasks;
+    assert_eq!((&merged["a"], &merged["b"]), (&alone["a"], &alone["b"]));
     let saved =
         BTreeMap::from([(POLICY_KEY.to_owned(), format!("\u{feff}---\n{}", data(POSTGRES)[POLICY_KEY]).replace('\n', "\r\n"))]);
-    let json = r#"{"apiVersion": "stateful-guardian.io/v1alpha1", "kind": "GuardianPolicy", "from": "etcd@1"}"#;
-    assert_eq!(digest(&saved), digest(&data(POSTGRES)));
+    let json = r#"{"apiVersion": "stateful-guardian.io/v1alpha1", "kind": "GuardianPolicy", "from": "etcd"}"#;
+    assert!(written_out(&saved).unwrap() == written_out(&data(POSTGRES)).unwrap());
     assert!(parse("db", &BTreeMap::from([(POLICY_KEY.to_owned(), json.to_owned())])).unwrap().hooks.leave.is_some());
 }
 
@@ -118,18 +138,20 @@ fn each_error_is_at_what_the_user_has_written() {
     let bomb: String = (1..30).map(|n| format!("a{n}: &a{n} [*a{0}, *a{0}]\n", n - 1)).collect();
     let with = |more: &str| format!("{POSTGRES}\n{more}");
     for (body, said) in [
-        ("from: postgres".to_owned(), "3:7: from: `postgres` is not one of the values that are possible here: etcd@3, "),
+        ("from: postgress".to_owned(), "3:7: from: `postgress` is not one of the values that are possible here: etcd, "),
+        ("from: etcd\ncopyOf: etcd".to_owned(), "4:9: copyOf: a policy either names a built-in policy in `from`, or"),
+        ("copyOf: etc".to_owned(), "3:9: copyOf: `etc` is not one of the values"),
         ("from: postgres@99".to_owned(), "3:7: from: `postgres@99` is not one"),
         (
-            "from: postgres@1".to_owned(),
+            "from: postgres".to_owned(),
             "3:7: with: `primaryService` is missing: write the name of a Service that selects the role primary",
         ),
         (
-            "from: postgres@1\nwith: {primaryServce: a}".to_owned(),
+            "from: postgres\nwith: {primaryServce: a}".to_owned(),
             "4:8: with: unknown key `primaryServce`: did you mean `primaryService`?",
         ),
-        ("from: postgres@1\nwith: {primaryService: a; rm}".to_owned(), "4:24: with.primaryService: `a; rm` is not possible"),
-        ("from: redis@1\nwith: {dataFolder: /a/../b}".to_owned(), "4:20: with.dataFolder: `/a/../b` is not possible"),
+        ("from: postgres\nwith: {primaryService: a; rm}".to_owned(), "4:24: with.primaryService: `a; rm` is not possible"),
+        ("from: redis\nwith: {dataFolder: /a/../b}".to_owned(), "4:20: with.dataFolder: `/a/../b` is not possible"),
         (with("hooks: {fence: ~}"), "5:16: hooks.fence: there is no value"),
         (with("hooks:\n  fence:\n"), "hooks.fence: there is no value"),
         (with("without: [fense]"), "5:11: without: `fense` is not one of the values"),
@@ -137,7 +159,7 @@ fn each_error_is_at_what_the_user_has_written() {
         (with("hooks:\n  failover: {after: soon}"), "6:21: hooks.failover.after: `soon` is not a duration"),
         (with("hooks:\n  failover: {aftr: 1m}"), "6:14: hooks.failover.aftr: unknown key `aftr`: did you mean `after`?"),
         (with("hooks: {rejoin: {command: [a], script: b}}"), "not both"),
-        (with("from: etcd@1"), "the key `from` appears twice"),
+        (with("from: etcd"), "the key `from` appears twice"),
         (with(&format!("a0: &a0 x\n{bomb}")), "unknown key `a0`"),
         ("with: {a: b}".to_owned(), "3:7: with: `with` needs `from`"),
     ] {
@@ -153,8 +175,8 @@ fn policies_that_wait_for_approval_count_with_all_that_they_stand_for() {
     let mut own = data(POSTGRES);
     own.insert("padding".to_owned(), " ".repeat(200_000));
     let kept = (0..100).filter(|n| policies.put("shop", &n.to_string(), &own).is_ok()).count();
-    let size: usize = written_out(&own).unwrap().iter().map(|(key, value)| key.len() + value.len()).sum();
-    assert!(size > 210_000 && kept == MAX_WAITING_BYTES / size, "{kept} of {size} bytes");
+    let size = parse("db", &own).unwrap().size;
+    assert!(size > 400_000 && kept == MAX_WAITING_BYTES / size, "{kept} of {size} bytes");
 }
 
 #[test]
@@ -188,11 +210,11 @@ fn a_built_in_monitor_answers_for_no_command_of_the_user() {
         ("role: {command: [mine]}\nmonitor: {command: [mine], checks: [role]}", None, "role", true),
     ];
     for (own, script, check, is_monitored) in rows {
-        let mut data = data(&format!("from: postgres-basic@5\n{own}"));
+        let mut data = data(&format!("from: postgres-basic\n{own}"));
         data.extend(script.map(|name| (name.to_owned(), "#!/bin/sh\n".to_owned())));
         let monitor = parse("db", &data).unwrap().monitor.unwrap();
         assert_eq!(monitor.checks.contains(&check.to_owned()), is_monitored, "{own}");
     }
-    let misspelt = parse("db", &data("from: postgres-basic@5\nmonitor: {checks: [rolle]}")).unwrap_err();
+    let misspelt = parse("db", &data("from: postgres-basic\nmonitor: {checks: [rolle]}")).unwrap_err();
     assert!(misspelt.to_string().contains("rolle"), "{misspelt}");
 }

@@ -8,16 +8,16 @@ use crate::policy::limits::MAX_POLICY_BYTES;
 use crate::policy::yaml::MAX_DEPTH;
 
 /// Line and column in the user's text; `None` for what an engine has written.
-pub(super) type Place = Option<(u64, u64)>;
+pub(in crate::policy) type Place = Option<(u64, u64)>;
 
 #[derive(Clone, Debug)]
-pub(super) struct Node {
-    pub(super) place: Place,
-    pub(super) content: Content,
+pub(in crate::policy) struct Node {
+    pub(in crate::policy) place: Place,
+    pub(in crate::policy) content: Content,
 }
 
 #[derive(Clone, Debug)]
-pub(super) enum Content {
+pub(in crate::policy) enum Content {
     /// A scalar, and whether it has no quotes.
     Text(String, bool),
     List(Vec<Node>),
@@ -26,7 +26,7 @@ pub(super) enum Content {
 
 impl Node {
     /// Reads the only document of a text. `None` for whatever the typed reader has a message for.
-    pub(super) fn read(text: &str, is_own: bool) -> Option<Self> {
+    pub(in crate::policy) fn read(text: &str, is_own: bool) -> Option<Self> {
         let mut options = granit_parser::Options::default();
         options.set_emit_comments(false);
         let events = Parser::new_from_str_with_options(text.trim_start_matches('\u{feff}'), options);
@@ -42,20 +42,20 @@ impl Node {
         }
     }
 
-    pub(super) fn of(text: &str, is_plain: bool) -> Self {
+    pub(in crate::policy) fn of(text: &str, is_plain: bool) -> Self {
         Self { place: None, content: Content::Text(text.to_owned(), is_plain) }
     }
 
-    pub(super) fn text(&self) -> Option<&str> {
+    pub(in crate::policy) fn text(&self) -> Option<&str> {
         if let Content::Text(text, _) = &self.content { Some(text) } else { None }
     }
 
-    pub(super) fn is_null(&self) -> bool {
+    pub(in crate::policy) fn is_null(&self) -> bool {
         matches!(&self.content, Content::Text(text, true) if ["", "~", "null", "Null", "NULL"].contains(&text.as_str()))
     }
 
     /// The members of a mapping, or the items of a list with their `name`.
-    pub(super) fn parts(&self) -> Vec<(&str, &Self)> {
+    pub(in crate::policy) fn parts(&self) -> Vec<(&str, &Self)> {
         match &self.content {
             Content::Text(..) => Vec::new(),
             Content::List(items) => items.iter().map(|item| (item.name(), item)).collect(),
@@ -63,7 +63,7 @@ impl Node {
         }
     }
 
-    pub(super) fn parts_mut(&mut self) -> Vec<&mut Self> {
+    pub(in crate::policy) fn parts_mut(&mut self) -> Vec<&mut Self> {
         match &mut self.content {
             Content::Text(..) => Vec::new(),
             Content::List(items) => items.iter_mut().collect(),
@@ -71,7 +71,7 @@ impl Node {
         }
     }
 
-    pub(super) fn name(&self) -> &str {
+    pub(in crate::policy) fn name(&self) -> &str {
         let Content::Map(members) = &self.content else { return "" };
         members.iter().find(|(key, _)| key.text() == Some("name")).and_then(|(_, name)| name.text()).unwrap_or_default()
     }
@@ -80,16 +80,21 @@ impl Node {
         self.parts().iter().position(|(other, _)| *other == name)
     }
 
-    pub(super) fn get(&self, name: &str) -> Option<&Self> {
+    pub(in crate::policy) fn get(&self, name: &str) -> Option<&Self> {
         self.parts().into_iter().find(|(other, _)| *other == name).map(|(_, part)| part)
     }
 
-    pub(super) fn get_mut(&mut self, name: &str) -> Option<&mut Self> {
+    /// The part at a path such as `hooks.init.timeout`.
+    pub(in crate::policy) fn at(&self, path: &str) -> Option<&Self> {
+        path.split('.').try_fold(self, Self::get)
+    }
+
+    pub(in crate::policy) fn get_mut(&mut self, name: &str) -> Option<&mut Self> {
         let at = self.position(name)?;
         self.parts_mut().into_iter().nth(at)
     }
 
-    pub(super) fn remove(&mut self, name: &str) -> Option<Self> {
+    pub(in crate::policy) fn remove(&mut self, name: &str) -> Option<Self> {
         let at = self.position(name)?;
         match &mut self.content {
             Content::Text(..) => None,
@@ -105,8 +110,9 @@ impl Node {
         parts.fold(own, |all, (name, (bytes, depth))| (all.0 + name + bytes, all.1.max(depth + 1)))
     }
 
-    /// Appends its lines in block style, each with the places of its key and its value. Digests depend on this format.
-    pub(super) fn write(&self, indent: usize, lines: &mut Vec<(String, [Place; 2])>) {
+    /// Appends its lines in block style, each with the places of its key and its value. The digests of numbered policies
+    /// depend on this format.
+    pub(in crate::policy) fn write(&self, indent: usize, lines: &mut Vec<(String, [Place; 2])>) {
         let margin = " ".repeat(indent);
         match &self.content {
             Content::Map(members) if !members.is_empty() => {

@@ -69,7 +69,8 @@ impl Check<'_> {
                         self.duration("hooks.init.wait".to_owned(), Some(time), START_WAIT, MAX_TIMEOUT)
                     }
                 });
-                Hook { wait, ..self.named(name, at, init.hook()) }
+                let only_checks = init.only_checks.take().is_some_and(|only_checks| only_checks.value);
+                Hook { wait, only_checks, ..self.named(name, at, init.hook()) }
             }
             WrittenHook::PreStop(mut stop) => {
                 let wait = stop.wait.take();
@@ -202,6 +203,7 @@ impl Check<'_> {
             on_failure: hook.on_failure.map(|on| on.value).unwrap_or_default(),
             parallel: true,
             first_start: false,
+            only_checks: false,
             env: hook.env.unwrap_or_default().into_iter().map(|(name, value)| self.variable(path, name, value)).collect(),
             wait: None,
             alive: None,

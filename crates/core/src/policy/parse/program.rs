@@ -1,11 +1,11 @@
 //! Programs: what can never run is an error; what can run, but hardly as it is meant, is a doubt.
 
 use guardian_hook::protocol::Program;
+use guardian_objects::names::POLICY_KEY;
 use guardian_policy_text::shared::{self, SharedFunctions};
 use serde_saphyr::Location;
 
 use super::Check;
-use crate::names::POLICY_KEY;
 use crate::policy::limits::MAX_SCRIPT_BYTES;
 use crate::policy::problem::{Problem, quote};
 use crate::policy::written::value::Spanned;

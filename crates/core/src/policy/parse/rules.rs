@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use guardian_hook::metric::MetricKind;
+use guardian_objects::quantity;
+use guardian_objects::quantity::Resource;
 use serde_saphyr::Location;
 
 use super::{Check, scalars};
@@ -12,8 +14,7 @@ use crate::policy::problem::Problem;
 use crate::policy::rule::{Action, Amount, Budget, Condition, Growth, Rule, Stride, Threshold, Until, Usage};
 use crate::policy::written::value::{Scalar, Spanned, Time};
 use crate::policy::{schema, yaml};
-use crate::quantity::Resource;
-use crate::{quantity, reason};
+use crate::reason;
 
 /// What an amount measures.
 #[derive(Clone, Copy)]

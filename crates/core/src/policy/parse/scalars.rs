@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use guardian_hook::protocol::duration_ms;
-use guardian_objects::is_dns_label;
+use guardian_objects::quantity::Resource;
+use guardian_objects::{is_dns_label, quantity};
 use jiff::tz::TimeZone;
 
 use super::Check;
@@ -12,8 +13,6 @@ use crate::policy::parts::{InitOrder, Quorum, Window};
 use crate::policy::problem::Problem;
 use crate::policy::rule::{Amount, LEAST_BYTES, Usage};
 use crate::policy::written::value::{Scalar, Spanned, Time};
-use crate::quantity;
-use crate::quantity::Resource;
 use crate::role::is_label_value;
 
 impl Check<'_> {

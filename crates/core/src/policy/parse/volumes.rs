@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use guardian_objects::quantity;
+
 use super::{Check, scalars};
 use crate::policy::parts::Thresholds;
 use crate::policy::problem::Problem;
 use crate::policy::schema;
 use crate::policy::written::value::{Scalar, Spanned};
-use crate::quantity;
 
 /// A smaller size is a mistake, such as `200` for `200Gi`.
 const SMALLEST: u64 = 1 << 20;

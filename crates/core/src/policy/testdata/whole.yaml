@@ -16,7 +16,7 @@ inject: {initOrder: "after:prepare", ownPreStop: keep, shell: "busybox:1.37-musl
 readyAfter: join
 readyWithin: 5m
 hooks:
-  init: {command: [init], onFailure: block, wait: forever}
+  init: {onlyChecks: true, command: [init], onFailure: block, wait: forever}
   position: {command: [position], alive: {command: [redis-cli, ping], timeout: 1s}}
   restart: {command: [restart]}
   bootstrap: {command: [bootstrap], target: "ordinal:0", when: running}

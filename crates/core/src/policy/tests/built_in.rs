@@ -1,14 +1,15 @@
 //! What holds for each built-in policy.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::{env, fs};
 
+use guardian_objects::names::POLICY_KEY;
 use serde_json::Value;
 
-use crate::names::POLICY_KEY;
-use crate::policy::{Engine, MAX_POLICY_BYTES, MAX_SCRIPT_BYTES, Program, parse, written_out};
+use crate::policy::{Data, Engine, MAX_POLICY_BYTES, MAX_SCRIPT_BYTES, Program, parse, written_out};
 
-type Data = BTreeMap<String, String>;
+/// Room for the metadata of a ConfigMap, and for the keys that a user adds to a written-out policy.
+const OWN_KEYS: usize = 16 << 10;
 
 fn example_of(engine: &Engine) -> Data {
     let file = format!("{}/examples/{}/policy.yaml", env::var("CARGO_MANIFEST_DIR").unwrap(), engine.name);
@@ -31,10 +32,10 @@ fn remove_defaults(policy: &mut Value, engine: &Engine) {
 }
 
 #[test]
-fn each_example_gives_the_whole_newest_policy() {
+fn each_example_gives_the_whole_policy() {
     for engine in Engine::all() {
         let example = example_of(engine);
-        assert!(example[POLICY_KEY].contains(&format!("from: {}\n", engine.newest())), "examples/{}", engine.name);
+        assert!(example[POLICY_KEY].contains(&format!("from: {}\n", engine.name)), "examples/{}", engine.name);
         let comparable = |mut data: Data| {
             let mut policy: Value = serde_saphyr::from_str(&data.remove(POLICY_KEY).unwrap()).unwrap();
             remove_defaults(&mut policy, engine);
@@ -44,32 +45,59 @@ fn each_example_gives_the_whole_newest_policy() {
             (policy, data)
         };
         let (policy, scripts) = comparable(written_out(&example).unwrap());
-        let (whole_policy, all_scripts) = comparable(engine.data(engine.card.versions.len()).unwrap().clone());
+        let (whole_policy, all_scripts) = comparable(engine.data().clone());
         assert_eq!(policy, whole_policy, "{}", engine.name);
         assert!(scripts == all_scripts, "{}", engine.name);
     }
 }
 
-/// The last quarter is for corrections, and for what users add.
+/// The names by which a user's policy can refer to the parts of a built-in one.
+fn interface(engine: &Engine) -> Vec<String> {
+    let policy = parse("db", engine.data()).unwrap();
+    let parts = policy.programs().into_iter().map(|(path, _)| path);
+    let rules = policy.rules.iter().map(|rule| format!("rules.{}", rule.name));
+    let settings = engine.card.with.keys().map(|key| format!("with.{key}"));
+    let scripts = policy.scripts().into_keys().map(str::to_owned);
+    parts.chain(rules).chain(settings).chain(scripts).collect()
+}
+
+/// Users' policies name these parts, and get no migration. So `engines/interface.txt` only grows.
 #[test]
-fn a_policy_that_shares_its_functions_uses_at_most_three_quarters_of_each_limit() {
+fn no_name_of_a_hook_rule_task_script_or_setting_is_lost() {
+    let file = format!("{}/engines/interface.txt", env::var("CARGO_MANIFEST_DIR").unwrap());
+    let kept = fs::read_to_string(file).unwrap();
+    let (mut lost, mut unlisted) = (Vec::new(), Vec::new());
+    for engine in Engine::all() {
+        let lines = kept.lines().filter_map(|line| line.strip_prefix(engine.name)?.strip_prefix(": "));
+        let listed: BTreeSet<String> = lines.flat_map(str::split_whitespace).map(str::to_owned).collect();
+        let present = BTreeSet::from_iter(interface(engine));
+        lost.extend(listed.difference(&present).map(|name| format!("{}: {name}", engine.name)));
+        unlisted.extend(present.difference(&listed).map(|name| format!("{}: {name}", engine.name)));
+    }
+    assert_eq!(lost, [""; 0]);
+    assert!(unlisted.is_empty(), "add these lines to engines/interface.txt:\n{}", unlisted.join("\n"));
+}
+
+/// The last quarter of a script's limit is for corrections. A policy that is written out has to fit into the annotation in which
+/// `kubectl apply` keeps a copy, which has the same limit as the policy.
+#[test]
+fn each_policy_can_be_applied_when_written_out_and_its_scripts_have_room_to_grow() {
     let mut too_large = Vec::new();
     for engine in Engine::all() {
-        if !engine.data(engine.card.versions.len()).unwrap()[POLICY_KEY].contains("sharedFunctions: true") {
-            continue;
-        }
         let data = written_out(&example_of(engine)).unwrap();
         let mut check = |what: &str, bytes: usize, limit: usize| {
             if bytes * 4 > limit * 3 {
                 too_large.push(format!("{what} of {} has {bytes} of {limit} bytes", engine.name));
             }
         };
-        check("the ConfigMap", data.iter().map(|(key, text)| key.len() + text.len()).sum(), MAX_POLICY_BYTES);
         for (_, program) in parse("db", &data).unwrap().programs() {
             if let Program::Script { name, text } = program {
                 check(name, text.len(), MAX_SCRIPT_BYTES);
             }
         }
+        let as_annotation = serde_json::to_string(&data).unwrap().len();
+        too_large
+            .extend((as_annotation + OWN_KEYS > MAX_POLICY_BYTES).then(|| format!("{} has {as_annotation} bytes", engine.name)));
         // The hooks in the pod template have limits of their own, which the parser checks.
         let mut grown = guardian_policy_text::shared::pasted_into_all(&data);
         let policy = parse("db", &data).unwrap();

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use guardian_objects::names::POLICY_KEY;
 use guardian_policy_text::shared;
 
-use crate::names::POLICY_KEY;
 use crate::policy::{Engine, Policy, Program, parse, written_out};
 
 const SHARING: &str = "sharedFunctions: true\nhooks: {init: {script: a.sh}}";
@@ -60,9 +60,9 @@ fn a_value_of_with_reaches_each_command_whose_whole_script_names_it() {
         let members = node.as_object().into_iter().flatten().filter(|(key, _)| *key != "drill").map(|(_, value)| value);
         members.chain(node.as_array().into_iter().flatten()).for_each(|part| check(part, scripts, variable));
     }
-    for engine in Engine::all().iter().filter(|engine| engine.has_script(engine.card.versions.len(), shared::KEY)) {
+    for engine in Engine::all() {
         let with: Vec<String> = engine.card.with.iter().map(|(key, setting)| format!("{key}: {}", setting.example)).collect();
-        let short = data(&format!("from: {}\nwith: {{{}}}", engine.newest(), with.join(", ")), &[]);
+        let short = data(&format!("from: {}\nwith: {{{}}}", engine.name, with.join(", ")), &[]);
         let whole = shared::pasted_into_all(&written_out(&short).unwrap());
         let policy = serde_saphyr::from_str(&whole[POLICY_KEY]).unwrap();
         engine.card.with.values().for_each(|setting| check(&policy, &whole, &setting.variable));
@@ -70,9 +70,25 @@ fn a_value_of_with_reaches_each_command_whose_whole_script_names_it() {
 }
 
 #[test]
-fn a_users_own_backup_script_is_not_ignored_by_a_version_with_one_script_for_each_task() {
+fn a_users_own_backup_script_is_not_ignored_by_a_policy_with_one_script_for_each_task() {
     let own = [("backup.sh", "#!/bin/sh\nmine\n")];
-    parsed("from: postgres-basic@3", &own).unwrap();
-    assert!(parsed("from: postgres-basic@5", &own).unwrap_err().contains("would not run"));
-    parsed("from: postgres-basic@5\ntasks: {dump: {script: backup.sh}}", &own).unwrap();
+    assert!(parsed("from: postgres-basic", &own).unwrap_err().contains("would not run"));
+    parsed("from: postgres-basic\ntasks: {dump: {script: backup.sh}}", &own).unwrap();
+}
+
+#[test]
+fn with_from_the_built_in_functions_and_those_of_the_user_stay_apart() {
+    let body = "from: postgres-basic\ntasks: {mine: {script: a.sh}}";
+    let script = "#!/bin/sh\n#guardian:include fail\n#guardian:include fail 2\n";
+    assert!(parsed(body, &[("a.sh", script)]).unwrap_err().contains("includes the function `fail`: define it"));
+    let functions = "fail() { exit 7; }\nfail() { exit 8; }\n";
+    let short = data(body, &[("a.sh", script), (shared::KEY, functions)]);
+    let built_in = parsed("from: postgres-basic", &[]).unwrap();
+    assert!(Engine::find("postgres-basic").unwrap().data()[shared::KEY].contains("\nfail() {"));
+    for data in [written_out(&short).unwrap(), short] {
+        let policy = parse("db", &data).unwrap();
+        let mut scripts = policy.scripts();
+        assert_eq!(scripts.remove("a.sh").unwrap(), format!("#!/bin/sh\n{functions}"));
+        assert!(scripts == built_in.scripts());
+    }
 }

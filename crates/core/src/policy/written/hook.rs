@@ -110,6 +110,8 @@ hook! {
         /// How long `init` waits for the [controller's variables](policy.md#environment), or `forever`. Default: 30s if the command uses them
         #[schemars(regex(pattern = "^(forever|([0-9]+(ms|s|m|h))+)$"))]
         wait: Spanned<String>,
+        /// If `true`, `init` only checks the data, so the pod starts if it times out or cannot be run. Default: `false`
+        only_checks: Spanned<bool>,
     }
 }
 

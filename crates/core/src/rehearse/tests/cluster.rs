@@ -3,14 +3,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use guardian_objects::Service;
+use guardian_objects::{Service, names};
 use jiff::SignedDuration;
 use serde_json::{Value, json};
 
 use super::{
     ALL, CRASH, PRESSURE, REJOIN, What, alone, at_rest, budget, options, played, played_with, policy, runs, sentences, set, told,
 };
-use crate::names;
 use crate::rehearse::measure::CrossedThreshold;
 use crate::rehearse::subject::Subject;
 use crate::rehearse::world::World;

@@ -135,7 +135,7 @@ fn a_preflight_without_names_of_rules_is_not_asked() {
     let set = set("redis", 1, ON_CLAIM);
     let is_own = |command| Subject::new(&set, &[]).question(Some(&policy(command))).is_some_and(|question| question.is_own);
     assert!(is_own("echo, 'warning: No file. [not-persistent]'") && !is_own("echo, 'warning: No file.'"));
-    assert_eq!(Subject::new(&set, &[]).basic_policy().unwrap().engine().unwrap().0, "redis-basic");
+    assert_eq!(Subject::new(&set, &[]).basic_policy().unwrap().engine().unwrap().name, "redis-basic");
 }
 
 #[test]

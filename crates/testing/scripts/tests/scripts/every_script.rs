@@ -1,4 +1,4 @@
-//! Checks that apply to each script of each version of each policy.
+//! Checks that apply to each script of each built-in policy.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use guardian_script_tests::{policies, redirect, scripts, syntax_errors};
 fn every_script() -> Vec<(String, String)> {
     let of_policy = |policy: String| scripts(&policy).into_iter().map(move |(name, text)| (format!("{policy}: {name}"), text));
     let all: Vec<_> = policies().into_iter().flat_map(of_policy).collect();
-    assert!(all.len() >= 52, "the first versions of the policies have 52 scripts, but only {} were found", all.len());
+    assert!(all.len() >= 52, "only {} scripts were found", all.len());
     all
 }
 
@@ -46,7 +46,7 @@ fn no_program_for_mongosh_returns_a_call_from_a_try_block() {
 fn a_backup_task_defines_each_function_and_constant_of_the_other_tasks_that_it_uses() {
     let is_in_name = |c: char| c.is_ascii_alphanumeric() || c == '_';
     let mut lacking = BTreeSet::new();
-    for policy in policies().into_iter().filter(|policy| !policy.contains('@')) {
+    for policy in policies() {
         let mut tasks = scripts(&policy);
         tasks.retain(|name, _| name.starts_with("backup-") || name == "compare.sh" || name == "copy-source.sh");
         let lines = || tasks.values().flat_map(|text| text.lines());

@@ -53,7 +53,7 @@ fn no_watched_program_is_called_with_a_variable_in_front() {
         let (name, value) = word.rsplit('(').next().unwrap().split_once('=').unwrap_or_default();
         !name.is_empty() && name.chars().all(|c| c.is_ascii_alphabetic() || c == '_') && !value.ends_with(';')
     };
-    let newest = policies().into_iter().filter(|policy| !policy.contains('@')).flat_map(|policy| scripts(&policy).into_values());
+    let newest = policies().into_iter().flat_map(|policy| scripts(&policy).into_values());
     for text in newest.chain([command("postgres", "replay.sh")]).filter(|text| text.contains("\nuse_programs ")) {
         let mut watched: Vec<&str> = called_by(&text).iter().map(|program| program.0).collect();
         watched.retain(|name| *name != "psql" && !name.starts_with("pg_dump"));

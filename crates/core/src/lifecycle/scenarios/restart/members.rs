@@ -3,6 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
+use guardian_objects::names::INIT_HOOK;
+
 use crate::ledger::Answer;
 use crate::ledger::names::RESTART;
 use crate::lifecycle::driver::data_origin::may_have_member_data;
@@ -10,7 +12,6 @@ use crate::lifecycle::driver::position::in_words;
 use crate::lifecycle::driver::scenario::OpenEpisode;
 use crate::lifecycle::driver::view::View;
 use crate::lifecycle::observed::{Container, Observed, Pod};
-use crate::names::INIT_HOOK;
 
 /// The pods that wait in their init containers, with the present run of it.
 pub(super) fn waiting<'v>(view: &'v View<'_>) -> impl Iterator<Item = (u32, &'v Container)> {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use guardian_objects::names;
 use jiff::Timestamp;
 
 use super::order::due;
@@ -9,7 +10,6 @@ use crate::ledger::names::UPDATE;
 use crate::ledger::{Episode, State};
 use crate::lifecycle::driver::view::{Decision, View};
 use crate::lifecycle::observed::Observed;
-use crate::names;
 use crate::policy::Policy;
 use crate::reason::Hold;
 

@@ -68,72 +68,83 @@ fn told(actions: &[Action]) -> String {
     actions.iter().map(|action| format!("\n  {action:?}")).collect()
 }
 
-/// The models: each with the faults that every test explores, and those that `make model` explores.
-fn worlds() -> Vec<(&'static str, Guarding, Faults)> {
-    let none = Faults::NONE;
-    let any = |all| Faults { all, stops: all, deletions: all, failures: all, losses: all, delays: 1, ..none };
-    let one_of_three = Faults { all: 2, stops: 1, failures: 1, losses: 1, ..none };
-    let stops_and_failures = Faults { all: 4, stops: 2, failures: 2, ..none };
-    let mut with_budget = at_rest(RECREATE, 2, Faults { all: 2, stops: 1, failures: 1, ..none });
-    with_budget.has_budget = true;
-    vec![
-        ("rejoin, one controller", at_rest(REJOIN, 1, any(2)), any(3)),
-        ("rejoin, two controllers", at_rest(REJOIN, 2, one_of_three), any(2)),
-        ("post-mortem by a peer, two controllers", at_rest(ON_PEERS, 2, any(1)), one_of_three),
-        (
-            "recreate, one controller",
-            at_rest(RECREATE, 1, stops_and_failures),
-            Faults { deletions: 1, losses: 1, delays: 1, ..stops_and_failures },
-        ),
-        ("recreate, two controllers, a PodDisruptionBudget", with_budget, Faults { all: 2, ..stops_and_failures }),
-        ("bootstrap and join, two controllers", new(BOOTSTRAP, 2, none), any(1)),
-        ("join and rejoin, one controller", new(JOIN, 1, Faults { all: 1, stops: 1, ..none }), one_of_three),
-    ]
+const NONE: Faults = Faults::NONE;
+const ONE_OF_THREE: Faults = Faults { all: 2, stops: 1, failures: 1, losses: 1, ..NONE };
+const STOPS_AND_FAILURES: Faults = Faults { all: 4, stops: 2, failures: 2, ..NONE };
+const ONE_OF_ALL: Faults = Faults { all: 1, stops: 1, deletions: 1, failures: 1, losses: 1, delays: 1, volumes: 1, lies: 1 };
+
+/// This number of faults of the pods and the controllers.
+const fn any(all: u8) -> Faults {
+    Faults { all, stops: all, deletions: all, failures: all, losses: all, delays: 1, ..NONE }
 }
 
-/// The same after all pods were lost at once.
-fn outages() -> Vec<(&'static str, Guarding, Faults)> {
-    let all = Faults { all: 1, stops: 1, deletions: 1, failures: 1, losses: 1, delays: 1, volumes: 1, lies: 1 };
-    let fallen = |how, faults| at_rest(RESTART, 1, faults).fallen(how);
-    vec![
-        ("all pods deleted, one controller", fallen(Condition::Gone, Faults { stops: 0, deletions: 0, ..all }), all),
-        ("a power cut, one controller", fallen(Condition::Dark, Faults { all: 1, delays: 1, ..Faults::NONE }), all),
-    ]
+fn with_budget(mut model: Guarding) -> Guarding {
+    model.has_budget = true;
+    model
 }
 
-#[test]
-fn whatever_the_order_one_pod_starts_the_cluster_and_has_the_newest_data() {
-    for (name, model, _) in outages() {
-        explore(name, model);
+/// Two tests for each model: one with its own faults, and one with the faults that `make model` explores.
+macro_rules! worlds {
+    ($($name:ident: $model:expr, $more:expr;)*) => {$(
+        mod $name {
+            use super::*;
+
+            #[test]
+            fn keeps_every_promise_whatever_the_order() {
+                explore(stringify!($name), $model);
+            }
+
+            #[test]
+            #[ignore = "takes minutes: `make model`"]
+            fn keeps_every_promise_with_more_faults() {
+                let mut model = $model;
+                model.first.left = $more;
+                explore(stringify!($name), model);
+            }
+        }
+    )*};
+}
+
+/// Nothing is started twice, and everything is answered in the end.
+mod running {
+    use super::*;
+
+    worlds! {
+        rejoin: at_rest(REJOIN, 1, any(2)), any(3);
+        rejoin_with_two_controllers: at_rest(REJOIN, 2, ONE_OF_THREE), any(2);
+        post_mortem_by_a_peer_with_two_controllers: at_rest(ON_PEERS, 2, any(1)), ONE_OF_THREE;
+        recreate: at_rest(RECREATE, 1, STOPS_AND_FAILURES), Faults { deletions: 1, losses: 1, delays: 1, ..STOPS_AND_FAILURES };
+        recreate_with_two_controllers_and_a_budget:
+            with_budget(at_rest(RECREATE, 2, Faults { all: 2, stops: 1, failures: 1, ..NONE })), Faults { all: 2, ..STOPS_AND_FAILURES };
+        bootstrap_and_join_with_two_controllers: new(BOOTSTRAP, 2, NONE), any(1);
+        join_and_rejoin: new(JOIN, 1, Faults { all: 1, stops: 1, ..NONE }), ONE_OF_THREE;
     }
 }
 
-#[test]
-fn whatever_the_order_nothing_is_started_twice_and_all_is_answered_in_the_end() {
-    for (name, model, _) in worlds() {
-        explore(name, model);
+/// After all pods were lost at once, one pod starts the cluster, and has the newest data.
+mod fallen {
+    use super::*;
+
+    worlds! {
+        all_pods_deleted: at_rest(RESTART, 1, Faults { stops: 0, deletions: 0, ..ONE_OF_ALL }).fallen(Condition::Gone), ONE_OF_ALL;
+        power_cut: at_rest(RESTART, 1, Faults { all: 1, delays: 1, ..NONE }).fallen(Condition::Dark), ONE_OF_ALL;
     }
 }
 
 /// The pod that leaves, or another one, may fail meanwhile.
 #[test]
 fn a_pod_is_removed_only_after_its_member_has_left_whatever_fails() {
-    let any = Faults { all: 1, stops: 1, deletions: 1, failures: 1, losses: 1, delays: 1, ..Faults::NONE };
-    explore("a member leaves, one controller", at_rest(LEAVE, 1, any).scaled_in());
-    explore("a member leaves, two controllers", at_rest(LEAVE, 2, Faults::NONE).scaled_in());
+    explore("a member leaves, one controller", at_rest(LEAVE, 1, any(1)).scaled_in());
+    explore("a member leaves, two controllers", at_rest(LEAVE, 2, NONE).scaled_in());
 }
 
 #[test]
 #[ignore = "takes minutes: `make model`"]
-fn the_same_with_more_that_goes_wrong() {
-    for (name, mut model, more) in worlds().into_iter().chain(outages()) {
-        model.first.left = more;
-        explore(name, model);
-    }
-    explore("a member leaves, two controllers", at_rest(LEAVE, 2, Faults { all: 1, stops: 1, ..Faults::NONE }).scaled_in());
-    let asked = at_rest(RESTART, 1, Faults::NONE).fallen(Condition::Gone).asked(2);
+fn two_controllers_let_a_member_leave_and_choose_one_pod_to_start_first() {
+    explore("a member leaves, two controllers", at_rest(LEAVE, 2, Faults { all: 1, stops: 1, ..NONE }).scaled_in());
+    let asked = at_rest(RESTART, 1, NONE).fallen(Condition::Gone).asked(2);
     explore("who starts first, two controllers", asked);
-    let chosen = at_rest(RESTART, 1, Faults { all: 1, stops: 1, ..Faults::NONE }).fallen(Condition::Gone).chosen();
+    let chosen = at_rest(RESTART, 1, Faults { all: 1, stops: 1, ..NONE }).fallen(Condition::Gone).chosen();
     explore("two controllers tell who was chosen", chosen);
 }
 
@@ -145,13 +156,13 @@ fn broken(mut model: Guarding, how: Broken) -> Guarding {
 
 #[test]
 fn a_runner_that_starts_whatever_it_is_asked_is_found() {
-    let model = at_rest(REJOIN, 1, Faults { all: 2, stops: 1, losses: 1, ..Faults::NONE });
+    let model = at_rest(REJOIN, 1, Faults { all: 2, stops: 1, losses: 1, ..NONE });
     assert_found(until_broken(broken(model, Broken::Claims), ONCE).spawn_dfs(), ONCE);
 }
 
 #[test]
 fn a_ledger_that_is_written_whoever_wrote_it_meanwhile_is_found() {
-    let faults = Faults { all: 2, stops: 2, ..Faults::NONE };
+    let faults = Faults { all: 2, stops: 2, ..NONE };
     let [on_peers, rejoin] = [ON_PEERS, REJOIN].map(|hooks| broken(at_rest(hooks, 2, faults), Broken::Versions));
     assert_found(until_broken(on_peers, ONCE).spawn_bfs(), ONCE);
     assert_found(until_broken(rejoin, ALONE).spawn_bfs(), ALONE);
@@ -159,7 +170,7 @@ fn a_ledger_that_is_written_whoever_wrote_it_meanwhile_is_found() {
 
 /// The model of a restart of all pods after which one volume may be lost.
 fn restart() -> Guarding {
-    at_rest(RESTART, 1, Faults { all: 1, volumes: 1, ..Faults::NONE }).fallen(Condition::Gone)
+    at_rest(RESTART, 1, Faults { all: 1, volumes: 1, ..NONE }).fallen(Condition::Gone)
 }
 
 #[test]
@@ -170,7 +181,7 @@ fn a_controller_that_lets_everybody_in_is_found() {
 /// Two controllers let the first one in. It starts, ends, and waits again before the second one's message arrives.
 #[test]
 fn a_runner_that_hears_what_was_for_an_earlier_container_is_found() {
-    let model = at_rest(RESTART, 1, Faults { all: 1, stops: 1, ..Faults::NONE }).fallen(Condition::Gone);
+    let model = at_rest(RESTART, 1, Faults { all: 1, stops: 1, ..NONE }).fallen(Condition::Gone);
     assert_found(until_broken(broken(model, Broken::Lives).chosen(), SEEDED).spawn_bfs(), SEEDED);
 }
 
@@ -197,19 +208,19 @@ fn a_pod_that_still_believes_to_be_the_first_one_is_found() {
 
 #[test]
 fn a_controller_that_sees_nothing_is_found() {
-    let model = at_rest(REJOIN, 1, Faults { all: 1, stops: 1, ..Faults::NONE });
+    let model = at_rest(REJOIN, 1, Faults { all: 1, stops: 1, ..NONE });
     assert_found(until_broken(broken(model, Broken::Watches), ANSWERED).spawn_dfs(), ANSWERED);
 }
 
 #[test]
 fn a_ledger_that_forgets_which_join_has_not_succeeded_is_found() {
-    let model = new(JOIN, 1, Faults { all: 1, stops: 1, ..Faults::NONE });
+    let model = new(JOIN, 1, Faults { all: 1, stops: 1, ..NONE });
     assert_found(until_broken(broken(model, Broken::Unfinished), JOINED).spawn_dfs(), JOINED);
 }
 
 #[test]
 fn a_policy_that_protects_too_few_is_found() {
-    let mut model = at_rest(RECREATE, 1, Faults { all: 4, stops: 2, failures: 2, ..Faults::NONE });
+    let mut model = at_rest(RECREATE, 1, Faults { all: 4, stops: 2, failures: 2, ..NONE });
     model.policy.protect.quorum = Some(Quorum::Number(1));
     assert_found(until_broken(model, QUORUM).spawn_dfs(), QUORUM);
 }

@@ -1,9 +1,9 @@
+use guardian_objects::names;
 use jiff::SignedDuration;
 
 use super::{Budget, BudgetChange, Limit, quorum};
 use crate::lifecycle::Node;
 use crate::lifecycle::tests::example::{Example, policy};
-use crate::names;
 use crate::policy::{Policy, Quorum, Requirement};
 use crate::reason::Hold;
 

@@ -3,6 +3,7 @@
 //! An expansion cannot be undone, and providers limit how often a volume may change. So there is one step at a time, and the next one needs a measurement
 //! that shows both the larger file system and too little room.
 
+use guardian_objects::quantity::size;
 use jiff::SignedDuration;
 
 use crate::ledger::{Expansion, TriggeredRule};
@@ -11,7 +12,6 @@ use crate::lifecycle::observed::Pod;
 use crate::lifecycle::observed::disk::Disk;
 use crate::lifecycle::observed::gauge::{Gauge, rule_key};
 use crate::policy::{Action, Growth, Rule, Stride};
-use crate::quantity::size;
 
 /// Sizes are rounded up to multiples of this.
 const UNIT: u64 = 1 << 20;

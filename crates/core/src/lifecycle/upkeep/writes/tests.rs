@@ -116,9 +116,9 @@ fn a_service_that_is_pinned_to_a_replica_is_reported_unless_another_one_leads_to
 #[test]
 fn a_refused_login_of_the_hooks_is_no_outage() {
     for (from, error) in [
-        ("from: postgres-basic@1", "PostgreSQL cannot be asked: FATAL:  password authentication failed for user"),
-        ("from: galera-basic@2", "the server cannot be asked: ERROR 1045 (28000): Access denied"),
-        ("from: redis-basic@2", "Redis accepts no password that this container has"),
+        ("from: postgres-basic", "PostgreSQL cannot be asked: FATAL:  password authentication failed for user"),
+        ("from: galera-basic", "the server cannot be asked: ERROR 1045 (28000): Access denied"),
+        ("from: redis-basic", "Redis accepts no password that this container has"),
         ("writes: {command: [check]}", "the check cannot log in"),
     ] {
         let mut example = cluster("");

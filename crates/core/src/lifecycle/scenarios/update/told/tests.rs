@@ -1,6 +1,7 @@
+use guardian_objects::names;
+
 use super::super::tests::{change, example};
 use crate::lifecycle::tests::example::Example;
-use crate::names;
 use crate::policy::Update;
 
 /// What the StatefulSet says after this pass: the word, and why. `None` if the annotations stay as they are.

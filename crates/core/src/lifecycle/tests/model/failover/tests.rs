@@ -56,10 +56,12 @@ fn the_proof_may_also_come_from_a_second_run_of_fence() {
 
 #[test]
 fn a_failover_may_begin_before_the_kubelet_has_noticed_the_crash() {
-    for is_synchronous in [true, false] {
-        let name = format!("an unnoticed crash, synchronous: {is_synchronous}");
-        explore(&name, Failing::new(is_synchronous, vec![vec![Fault::CrashesUnnoticed]], None));
-    }
+    explore("an unnoticed crash", Failing::new(true, vec![vec![Fault::CrashesUnnoticed]], None));
+}
+
+#[test]
+fn without_synchronous_replication_a_failover_may_begin_before_the_kubelet_has_noticed_the_crash() {
+    explore("an unnoticed crash, asynchronous", Failing::new(false, vec![vec![Fault::CrashesUnnoticed]], None));
 }
 
 #[test]
@@ -88,10 +90,13 @@ fn a_replica_that_cannot_report_its_position_loses_no_write() {
 }
 
 #[test]
+fn with_ordered_pods_a_killed_script_ends_in_a_failover_or_a_hold_names_the_way_out() {
+    explore("OrderedReady, then Killed", Failing::new(true, vec![vec![CRASH], vec![Fault::Killed]], None).ordered());
+}
+
+#[test]
 fn with_ordered_pods_a_replica_that_goes_meanwhile_comes_back_or_a_hold_names_the_way_out() {
-    for second in [Fault::Killed, Fault::Deleted(1)].into_iter().take(if is_quick() { 1 } else { 2 }) {
-        explore(&format!("OrderedReady, then {second:?}"), Failing::new(true, vec![vec![CRASH], vec![second]], None).ordered());
-    }
+    explore("OrderedReady, then Deleted(1)", Failing::new(true, vec![vec![CRASH], vec![Fault::Deleted(1)]], None).ordered());
 }
 
 #[test]
@@ -129,32 +134,48 @@ in_the_middle! {
     also_if_a_second_controller_has_a_stale_view: Fault::Freezes,
 }
 
-#[test]
-fn each_sentence_that_is_taken_out_is_found() {
-    let rows = [
-        (Broken::Everybody, true, vec![vec![SHARED_NODE]], ONE),
-        (Broken::Question, true, vec![vec![KUBELET]], HEARD),
-        (Broken::CutOff, true, vec![vec![ISOLATED], vec![Fault::Mutes(0)]], KEPT),
-        (Broken::Disproof, true, vec![vec![CRASH], vec![Fault::Killed]], ONE),
-        (Broken::Gate, false, vec![vec![CRASH]], ONE),
-        (Broken::Opening, true, vec![vec![CRASH], vec![Fault::Crashes(1)]], ENDS),
-        (Broken::Proof, false, vec![vec![POWER_CUT]], ONE),
-        (Broken::EarlyProof, false, vec![vec![POWER_CUT]], ONE),
-        (Broken::Label, true, vec![vec![POWER_CUT]], ONE),
-        (Broken::Meanwhile, true, vec![vec![ISOLATED], vec![Fault::Mutes(0)]], KEPT),
-        (Broken::Comeback, true, vec![vec![CRASH]], FEW),
-        (Broken::Waiting, true, vec![vec![CRASH], vec![Fault::Killed]], BACK),
-        (Broken::Leave, true, vec![vec![Fault::ScaledIn], vec![CRASH]], KEPT),
-        (Broken::Successor, true, vec![vec![Fault::HandsOver(2)], vec![POWER_CUT]], ONE),
-        (Broken::Position, true, vec![vec![Fault::Forgets(2)], vec![CRASH]], KEPT),
-    ];
-    for (broken, is_synchronous, faults, property) in rows.into_iter().filter(|row| row.2.len() == 1 || !is_quick()) {
-        let checker = Failing::new(is_synchronous, faults, Some(broken)).checker();
-        let checker = checker.finish_when(HasDiscoveries::AnyOf(BTreeSet::from([property]))).spawn_dfs().join();
-        assert!(
-            checker.discovery(property).is_some(),
-            "{broken:?}: {property:?} held in all of {}",
-            checker.unique_state_count()
-        );
+/// Asserts that the model violates the property when one of the rules of a failover is taken out.
+fn assert_found(broken: Broken, is_synchronous: bool, faults: Vec<Vec<Fault>>, property: &'static str) {
+    let checker = Failing::new(is_synchronous, faults, Some(broken)).checker();
+    let checker = checker.finish_when(HasDiscoveries::AnyOf(BTreeSet::from([property]))).spawn_dfs().join();
+    assert!(checker.discovery(property).is_some(), "{broken:?}: {property:?} held in all of {}", checker.unique_state_count());
+}
+
+/// A test for each rule that is taken out.
+macro_rules! taken_out {
+    ($($name:ident: $broken:expr, $is_synchronous:expr, $faults:expr, $property:expr;)*) => {$(
+        #[test]
+        fn $name() {
+            assert_found($broken, $is_synchronous, $faults, $property);
+        }
+    )*};
+}
+
+mod one_fault_reveals_the_missing_rule {
+    use super::*;
+
+    taken_out! {
+        everybody: Broken::Everybody, true, vec![vec![SHARED_NODE]], ONE;
+        question: Broken::Question, true, vec![vec![KUBELET]], HEARD;
+        gate: Broken::Gate, false, vec![vec![CRASH]], ONE;
+        proof: Broken::Proof, false, vec![vec![POWER_CUT]], ONE;
+        early_proof: Broken::EarlyProof, false, vec![vec![POWER_CUT]], ONE;
+        label: Broken::Label, true, vec![vec![POWER_CUT]], ONE;
+        comeback: Broken::Comeback, true, vec![vec![CRASH]], FEW;
+    }
+}
+
+mod two_faults_reveal_the_missing_rule {
+    use super::*;
+
+    taken_out! {
+        cut_off: Broken::CutOff, true, vec![vec![ISOLATED], vec![Fault::Mutes(0)]], KEPT;
+        disproof: Broken::Disproof, true, vec![vec![CRASH], vec![Fault::Killed]], ONE;
+        opening: Broken::Opening, true, vec![vec![CRASH], vec![Fault::Crashes(1)]], ENDS;
+        meanwhile: Broken::Meanwhile, true, vec![vec![ISOLATED], vec![Fault::Mutes(0)]], KEPT;
+        waiting: Broken::Waiting, true, vec![vec![CRASH], vec![Fault::Killed]], BACK;
+        leave: Broken::Leave, true, vec![vec![Fault::ScaledIn], vec![CRASH]], KEPT;
+        successor: Broken::Successor, true, vec![vec![Fault::HandsOver(2)], vec![POWER_CUT]], ONE;
+        position: Broken::Position, true, vec![vec![Fault::Forgets(2)], vec![CRASH]], KEPT;
     }
 }
