@@ -5,7 +5,6 @@ set -Eeuo pipefail; cd "$(dirname "$0")/.."
 quick=; [ "${1:-}" != --quick ] || { quick=1; shift; }
 dist=$(realpath "${1:?test.sh [--quick] DIRECTORY}") source=$PWD
 trap 'echo "test.sh: line $LINENO failed: $BASH_COMMAND" >&2' ERR
-# `make test-long` has updated the record of passes by now, which is no part of a release.
 git diff --quiet HEAD || { echo "test.sh: commit your changes first, because other clones do not have them" >&2; exit 1; }
 [ -e "$dist/SHA256SUMS" ] || release/build.sh "$dist"
 unset ARCH

@@ -38,7 +38,7 @@ fn wrong_container(set: &Guarded<'_>) -> Option<Finding> {
     })
 }
 
-/// A copy with changed scripts is not judged, because its owner may have adapted it to the chart.
+/// A copy without `copyOf` whose scripts were changed is not judged, because its owner may have adapted it to the chart.
 fn conflict(set: &Guarded<'_>) -> Option<Finding> {
     let (origin, found) = (set.policy?.unadapted_origin()?, set.recognised()?);
     let why = found.conflict(origin.engine).filter(|_| !origin.with.contains_key(SENTINEL_HOST))?;

@@ -19,7 +19,7 @@ pub struct Origin {
     pub replaced: Vec<String>,
     /// The scripts that have the built-in text.
     pub(super) unchanged: BTreeSet<String>,
-    /// Whether it is a copy whose scripts differ from the present ones. Its owner may have adapted them to a chart.
+    /// Whether it is a copy from before `copyOf` whose scripts differ from the released ones. Its owner may have adapted them to a chart.
     pub(super) is_adapted_copy: bool,
     /// The released text that it runs, if it does not run the present one.
     pub(super) old_text: Option<OldText>,
@@ -56,8 +56,6 @@ impl Origin {
     /// The origin of a policy that says `copyOf`.
     pub(super) fn of_copy(engine: &'static Engine, policy: &Policy) -> Self {
         let mut origin = Self::of(engine.name, policy, engine.data());
-        let is_changed = |name: &str| engine.data().contains_key(name) && !origin.unchanged.contains(name);
-        origin.is_adapted_copy = policy.scripts().into_keys().any(is_changed);
         for (key, setting) in &engine.card.with {
             origin.with.extend(policy.variable(&setting.variable).map(|value| (key.clone(), value.clone())));
         }
