@@ -26,7 +26,7 @@ async fn alone_an_upgrade_and_its_rollback_fail_over_without_loss_and_the_presen
         every_webhook_writes(probes, &released.image).await?;
         // In each eviction, the controller runs `switchover` under the approval that the release has stored, beside the release's `init`.
         let mut drill = Drill::of(SET, "manual,evict:primary,manual,hang:primary,evict:primary").await?;
-        // The release installs the database, with the names of the PVCs that the manifests have.
+        // The release installs the database.
         drill.program.clone_from(&released.program);
         let written = released.run(&["new", "--for", SET]).await?;
         expect(written.contains("from: postgres@6"), &format!("the policy has no `from`: {written}"))?;
@@ -40,8 +40,6 @@ async fn alone_an_upgrade_and_its_rollback_fail_over_without_loss_and_the_presen
                 version.install().await?;
             }
             every_webhook_writes(probes, &version.image).await?;
-            // A pipeline applies the StatefulSet again.
-            ns.kubectl.with_input(&["apply", "-f", "-"], &drill.manifests).await?.ok()?;
             until_standbys_have_a_timeout(ns).await?;
             before.assert_is_kept_in(&State::of(ns, &[SET]).await?);
             Ok(())
