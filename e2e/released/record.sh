@@ -34,7 +34,7 @@ approve() { # file
   name=$(k apply --server-side -f "$1" -o jsonpath='{.metadata.name}' 2> /dev/null) || return 0
   kubectl -n stateful-guardian get configmap guardian-approvals -o json > "$work/approvals"
   k get configmap "$name" -o json | jq -c --arg name "$name" --slurpfile approvals "$work/approvals" '{data, digest:
-    ($approvals[0].data | to_entries | map(select(.value | fromjson | .policy == $name)) | max_by(.value | fromjson | .time) | .key[5:])}'
+    ($approvals[0].data | to_entries | map(select(.value | fromjson | .policy == $name)) | max_by(.value | fromjson | .time) | .key | split(".") | last)}'
   k delete configmap "$name" > /dev/null 2>&1
 }
 

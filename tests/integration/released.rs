@@ -110,7 +110,7 @@ fn the_schedule_of_each_release_is_recognised_as_old_and_can_be_repeated() {
         assert!(cron_jobs.iter().all(|job| rescheduling::is_for(job, "shop", "postgres")), "{version}");
         let flags = rescheduling::flags(&cron_jobs);
         assert!(flags.contains(&"--secret=unguarded/restic".to_owned()), "{version}: {flags:?}");
-        assert_eq!(flags.contains(&"--point-in-time".to_owned()), version != "53dbf333", "{version}: {flags:?}");
+        assert_eq!(flags.iter().any(|flag| flag.starts_with("--point-in-time")), version != "53dbf333", "{version}: {flags:?}");
         let announced = of_kind::<ConfigMap>(&objects).filter(|map| map.label(announcement::LABEL).is_some());
         let announced = Announcement::read(&Vec::from_iter(announced.map(ConfigMap::data)));
         assert_eq!(announced.map(|announced| announced.is_of_0_4()), (version != "53dbf333").then_some(true), "{version}");
