@@ -7,18 +7,23 @@ set -eu
 . ./queries.sh
 . ./replication.sh
 
+# with_option CONNINFO OPTION
+with_option() {
+  case $1 in postgres*://*\?*) printf %s "$1&$2";; postgres*://*) printf %s "$1?$2";; *) printf %s "$1 $2";; esac
+}
+
 # can_connect CONNINFO. A running WAL receiver survives a change of the password, but a new one would not get in.
 can_connect() (
   if [ -n "$STANDBY_LOGIN" ]; then unset PGPASSWORD; fi
-  psql -w -XAtqc IDENTIFY_SYSTEM "$1 replication=true" > /dev/null
+  psql -w -XAtqc IDENTIFY_SYSTEM "$(with_option "$1" replication=true)" > /dev/null
 )
 
 lacks_timeout=$(sql "select ($(streams_without_timeout))::int")
 case $GUARDIAN_HOOK in metrics.*) echo "$lacks_timeout"; exit 0;; esac
 [ "$lacks_timeout" = 1 ] || exit 0
 # A script of the user may have written other options, which stay. A password must go, because PostgreSQL logs the changed setting.
-kept=$(sql "select setting from current_setting('primary_conninfo') setting where setting !~ 'password'")
-if [ -n "$kept" ]; then conninfo="$kept tcp_user_timeout=5000"; else conninfo=$(conninfo_for "$PRIMARY_SERVICE"); fi
+kept=$(sql "select setting from current_setting('primary_conninfo') setting where setting !~ 'password|:[^/]*@'")
+if [ -n "$kept" ]; then conninfo=$(with_option "$kept" tcp_user_timeout=5000); else conninfo=$(conninfo_for "$PRIMARY_SERVICE"); fi
 can_connect "$conninfo" || fail "This standby could not log in to the primary again, so its primary_conninfo stays without a timeout"
 # The lock keeps this from connecting a standby again that a failover has just cut off.
 psql -XAtq -v ON_ERROR_STOP=1 -v "conninfo=$conninfo" > /dev/null << EOF

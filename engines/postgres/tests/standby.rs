@@ -130,7 +130,7 @@ fn connection_timeout(hook: &str) -> Script {
           *IDENTIFY_SYSTEM*) [ -z "${LOGIN_FAILS:-}" ];;
           *conninfo=*) record "$(cat)";;
           *pg_stat_wal_receiver*) echo "${LACKS_TIMEOUT:-1}";;
-          *"!~ 'password'"*) echo "${WITHOUT_PASSWORD:-}";;
+          *"!~ 'password"*) echo "${WITHOUT_PASSWORD:-}";;
         esac"#;
     script("postgres", "connection-timeout.sh", hook).stub("psql", psql)
 }
@@ -141,6 +141,8 @@ fn a_streaming_standby_gets_a_timeout_only_if_it_lacks_one_and_could_log_in_agai
     task().run().succeeds().calls("conninfo=host=postgres-primary tcp_user_timeout=5000").calls("pg_advisory_lock");
     let of_user = "host=postgres-primary sslmode=verify-full application_name=a";
     task().env("WITHOUT_PASSWORD", of_user).run().succeeds().calls(&format!("conninfo={of_user} tcp_user_timeout=5000"));
+    let uri = "postgresql://postgres-primary?sslmode=require";
+    task().env("WITHOUT_PASSWORD", uri).run().succeeds().calls(&format!("conninfo={uri}&tcp_user_timeout=5000"));
     task().env("LACKS_TIMEOUT", "0").run().succeeds().never_calls("alter system");
     task().env("LOGIN_FAILS", "yes").run().fails().says("could not log in").never_calls("alter system");
     connection_timeout("metrics.postgres_connection_timeout_missing").run().succeeds().says("1").never_calls("alter system");
