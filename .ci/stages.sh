@@ -104,7 +104,7 @@ suite task-pages               180 16
 charts openbao-basic           150 16
 
 # The time includes compiling the last release.
-suite upgrade                 1080 17
+suite upgrade                 1020 17
 
 suite managed                  600 18
 stage cluster-scripts          300 18 'make cluster-test'

@@ -30,7 +30,7 @@ drill() { # example, kind of report, options...
   local report=$reports/$1.$2.$round.json writes=(--write-timeout "${WRITES:-1s}")
   case $1 in kafka* | zookeeper* | mongodb*) writes=();; esac
   [ ! -s "$report" ] || return 0
-  policy_of "$1" | "$guardian" drill -f "examples/$1/statefulset.yaml" -f - \
+  policy_of "$1" | "$guardian" drill --skip-isolation-test -f "examples/$1/statefulset.yaml" -f - \
     --incident "$incidents" --timeout "${TIMEOUT:-3m}" "${writes[@]}" "${@:3}" -o json > "$work/report" || [[ $? = [34] ]]
   mv "$work/report" "$report"
 }

@@ -22,7 +22,7 @@ row() { printf '%-16s%20s%20s%20s%20s%14s\n' "$@"; }
 row DATABASE 'LONGEST PAUSE' 'UNTIL HOOK ENDS' 'UNTIL ENDPOINT' 'UNTIL NEXT WRITE' 'WRITES LOST'
 for example; do
   cp "examples/$example/policy.yaml" "$work/policy.yaml"
-  "$guardian" drill -f "examples/$example/statefulset.yaml" -f "$work/policy.yaml" "${incidents[@]}" -o json > "$work/report"
+  "$guardian" drill --skip-isolation-test -f "examples/$example/statefulset.yaml" -f "$work/policy.yaml" "${incidents[@]}" -o json > "$work/report"
   jq -r --slurpfile endpoints "$work/endpoints" '
     def time: capture("(?<whole>[^.Z]*)(?<part>\\.[0-9]*)?") | (.whole + "Z" | fromdate) + ("0" + (.part // "") | tonumber);
     def spread: map(. * 100 | round / 100) | sort | "\(.[(length - 1) / 2 | floor]) (\(.[0])-\(.[-1]))";

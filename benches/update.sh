@@ -21,7 +21,7 @@ row() { printf '%-16s%-10s%-16s%24s%14s\n' "$@"; }
 row DATABASE STRATEGY INCIDENT 'LONGEST PAUSE' 'WRITES LOST'
 for example; do
   for strategy in own guarded; do
-    policy "$example" $strategy | "$guardian" drill -f "examples/$example/statefulset.yaml" -f - "${incidents[@]}" -o json |
+    policy "$example" $strategy | "$guardian" drill --skip-isolation-test -f "examples/$example/statefulset.yaml" -f - "${incidents[@]}" -o json |
       jq -r '.incidents[1:] | map(select(.longestPauseMs)) | group_by(.incident)[]
         | (map(.longestPauseMs / 100 | round / 10) | sort) as $pauses
         | [.[0].incident, "\($pauses[($pauses | length - 1) / 2 | floor]) s (\($pauses[0])-\($pauses[-1]))", (map(.lost) | add)] | @tsv' |

@@ -99,6 +99,8 @@ impl Drill {
         std::fs::write(&file, format!("{}\n---\n{}", self.manifests, self.policy)).map_err(cannot)?;
         let mut command = guardian_command(self.program.clone())?;
         command.args(["drill", "--keep", "-o", "json", "--new-namespace", &ns.name, "--installation", &installation()]);
+        // The test cluster enforces no NetworkPolicies. The last release only warns of that.
+        command.args(self.program.is_none().then_some("--skip-isolation-test"));
         command.arg("-f").arg(file.path()).args(&self.arguments).stdin(Stdio::piped());
         if !self.arguments.iter().any(|argument| argument == "--timeout") {
             command.args(["--timeout", TIMEOUT]);

@@ -16,6 +16,10 @@ database:
     probes: [etcdctl]
     port: 2379
   elects: true
+  remedies:
+    lostMember: >-
+      run `etcdctl member remove ID` and `etcdctl member add NAME --peer-urls URL` in another pod. Then start it on an empty volume, with the
+      initial cluster state `existing`
   formedBy: [member add, ETCD_ON_K8S, discovery-srv, --discovery=, ETCD_DISCOVERY=]
   withoutShell: {repositories: [coreos/etcd, etcd-development/etcd], since: [3.4.23, 3.5.7]}
   releases:

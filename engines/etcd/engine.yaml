@@ -5,6 +5,7 @@ notes: |
   The image needs a shell (/bin/sh with awk, grep and sed), which etcd's own image lacks: examples/etcd shows how to build one.
   etcd has to be configured by ETCD_ variables, because the scripts read them and start etcd with them. It refuses a flag whose variable is set, too.
 level: full
+frozen: true
 sameDatabaseAs: etcd-basic
 manifest:
   name: etcd-policy

@@ -11,6 +11,10 @@ database:
   # Only the configuration tells Galera from MySQL, so it has no signs of its own.
   serverOf: mysql-basic
   elects: true
+  remedies:
+    allDown: >-
+      After all members have stopped, one of them has to bootstrap the cluster. Choose the one with the highest seqno in its grastate.dat, or
+      from `mariadbd --wsrep-recover`, because the others discard what it lacks. The chart's manual says how to bootstrap from that pod
   formedBy: [MARIADB_GALERA_CLUSTER_ADDRESS, --wsrep-new-cluster, safe_to_bootstrap, galera_new_cluster]
 manifest:
   name: galera-basic-policy

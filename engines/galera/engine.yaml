@@ -7,6 +7,7 @@ notes: |
   the time zones, and the files in /docker-entrypoint-initdb.d. If those take more than 10 minutes, raise hooks.init.timeout.
   Galera cannot copy all data between two major versions, so change the major version only while all members are in sync.
 level: full
+frozen: true
 sameDatabaseAs: galera-basic
 manifest:
   name: galera-policy

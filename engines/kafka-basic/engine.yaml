@@ -30,6 +30,7 @@ manifest:
   - scripts/monitor.sh
   - scripts/under-replicated.sh
   - scripts/preflight.sh
+  - scripts/inspect.sh
   - scripts/drill.sh
 with:
   clientCertificate: {variable: CLIENT_CERTIFICATE_FILE, is: File, found: true, example: /etc/tls/client.crt}

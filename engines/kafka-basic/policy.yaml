@@ -8,6 +8,7 @@ protect:
   quorum: all-but-one
   disruptionBudget: true
 role: {script: role.sh, every: 5s}
+inspect: {script: inspect.sh, every: 30s}
 update: {strategy: guarded, last: "role:controller"}
 hooks:
   rejoin: {script: in-sync.sh, timeout: 1h, retries: 12, firstStart: true}

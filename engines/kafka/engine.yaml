@@ -6,6 +6,7 @@ notes: |
   With ACLs, User:ANONYMOUS needs Describe and DescribeConfigs on all topics and Describe on the cluster; for a scale-in, also Alter on the cluster.
   The hooks read all partitions each second while they wait. For 10,000 partitions, that takes 1 to 2 s of processor time.
 level: full
+frozen: true
 sameDatabaseAs: kafka-basic
 manifest:
   name: kafka-policy

@@ -24,7 +24,7 @@ database:
   - title: MongoDB
     images: [mongo, mongodb, mongodb-community-server, percona-server-mongodb]
     numbers: 2
-    oldest: 4
+    oldest: 2
     upgrades: true
     downgrades: true
     stops: ["4.2", "4.4", "5.0", "6.0", "7.0", "8.0"]

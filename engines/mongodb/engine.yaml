@@ -5,6 +5,7 @@ notes: |
   A member that is too far behind never ends its `rejoin`: delete its PVC and its pod, and it copies everything.
   A single restored volume is emptied once a primary answers. Until then its pod waits, and its data stays.
 level: full
+frozen: true
 sameDatabaseAs: mongodb-basic
 manifest:
   name: mongodb-policy

@@ -5,6 +5,7 @@ notes: |
   A new member clones another one and then restarts once, which `guardian status` shows as a failure.
   When the group is gone, the member with all of its transactions starts it, once every pod has answered.
 level: full
+frozen: true
 sameDatabaseAs: mysql-basic
 manifest:
   name: mysql-policy

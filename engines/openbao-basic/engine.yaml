@@ -15,6 +15,8 @@ database:
     probes: [bao status, vault status, /v1/sys/health]
     port: 8200
   elects: true
+  remedies:
+    lostMember: run `bao operator raft remove-peer ID` in the leader. Then start it on an empty volume, let it join the cluster, and unseal it
   formsItself: true
   storesWith: [storage raft, storage file]
 manifest:

@@ -5,6 +5,7 @@ notes: |
   were down, the one that stopped last starts first. As long as most replicas of a queue have their volumes, no confirmed message is lost.
   The policy has no `writes` check, because RabbitMQ's tools are too slow for one: watch memory and disk alarms in RabbitMQ's own metrics.
 level: full
+frozen: true
 sameDatabaseAs: rabbitmq-basic
 manifest:
   name: rabbitmq-policy

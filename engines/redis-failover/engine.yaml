@@ -16,6 +16,7 @@ manifest:
   - scripts/monitor.sh
   - scripts/bootstrap.sh
   - ../redis/scripts/follow.sh
+  - ../redis/scripts/adopt.sh
   - scripts/new-volume.sh
   - scripts/switchover.sh
   - scripts/let-go.sh

@@ -27,7 +27,7 @@ writes:
   timeout: 5s
 # preStop writes a snapshot, so this Redis is no cache, even without save points.
 identity: {script: inspect.sh, every: 10s, env: {KEEPS_DATA: "true"}}
-inspect: {script: inspect.sh, every: 30s, timeout: 20s}
+inspect: {script: inspect.sh, every: 30s, timeout: 20s, env: {KEEPS_DATA: "true"}}
 update: {strategy: guarded}
 hooks:
   init:
@@ -75,6 +75,7 @@ tasks:
   load: {script: backup-load.sh, target: "role:primary", timeout: 24h}
   verify: {script: backup-verify.sh, target: "role:primary", timeout: 12h}
   inventory: {script: backup-inventory.sh, target: "role:primary", timeout: 10m}
+  adopt: {script: adopt.sh}
   preflight: {script: inspect.sh}
   reload-certificate: {script: inspect.sh, timeout: 1m, retries: 2}
 monitor: {script: monitor.sh}

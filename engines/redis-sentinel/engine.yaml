@@ -9,6 +9,7 @@ manifest:
   statefulSet: redis
   checksProgramsIn: allScripts
   scripts:
+  - ../redis-basic/scripts/check-data.sh
   - scripts/role.sh
   - ../redis-basic/scripts/writes.sh
   - scripts/monitor.sh

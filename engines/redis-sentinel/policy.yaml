@@ -21,6 +21,7 @@ identity: {script: inspect.sh, every: 10s}
 inspect: {script: inspect.sh, every: 30s, timeout: 20s}
 update: {strategy: guarded}
 hooks:
+  init: {script: check-data.sh, timeout: 10m, onFailure: block, onlyChecks: true}
   # The timeout includes the time in which Redis loads and copies its data.
   rejoin:
     script: rejoin.sh

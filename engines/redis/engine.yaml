@@ -4,6 +4,7 @@ notes: |
   The first pod becomes the primary, the others replicate it. To make another pod the primary, run `redis-cli replicaof no one` in it: the others follow.
   A primary that crashes comes back with its last snapshot, and the others copy that, unless Redis runs with `--appendonly yes`, as in examples/redis-failover.
 level: full
+frozen: true
 sameDatabaseAs: redis-basic
 manifest:
   name: redis-policy
@@ -14,11 +15,13 @@ manifest:
   - scripts/writes.sh
   - scripts/bootstrap.sh
   - scripts/follow.sh
+  - scripts/adopt.sh
   - scripts/new-volume.sh
   - scripts/clients.sh
   - scripts/keys.sh
   - scripts/save.sh
   - scripts/preflight.sh
+  - scripts/inspect.sh
   - ../redis-basic/scripts/backup-dump.sh
   - ../redis-basic/scripts/backup-load.sh
   - ../redis-basic/scripts/backup-verify.sh

@@ -17,6 +17,7 @@ writes:
   on: "role:primary"
   every: 6s
   timeout: 5s
+inspect: {script: inspect.sh, every: 1m, timeout: 20s}
 hooks:
   init:
     script: new-volume.sh
@@ -53,6 +54,7 @@ tasks:
   load: {script: backup-load.sh, target: "role:primary", timeout: 24h}
   verify: {script: backup-verify.sh, target: "role:primary", timeout: 12h}
   inventory: {script: backup-inventory.sh, target: "role:primary", timeout: 10m}
+  adopt: {script: adopt.sh}
   preflight: {script: preflight.sh}
 drill:
   write: {script: drill.sh}

@@ -5,7 +5,7 @@ keep_lasting() {
   _now=$(date +%s) _noted='' _timers=/guardian/shortages
   while IFS='' read -r _finding; do
     _rule=${_finding##*\[} _since=$_now
-    case $_rule in replica-* | archive-*) _patience=120;; connections-*) _patience=25;; *) _patience=0;; esac
+    case $_rule in replica-* | archive-*) _patience=120;; connections-* | slots-*) _patience=25;; *) _patience=0;; esac
     if [ -r $_timers ]; then
       while read -r _known _first _last; do
         if [ "$_known" = "$_rule" ] && [ $((_now - _last)) -lt 300 ]; then _since=$_first; fi

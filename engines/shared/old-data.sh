@@ -3,10 +3,9 @@
 # A script that includes this file defines is_database FOLDER.
 . ../postgres/scripts/mounts.sh
 
-[ -z "${GUARDIAN_ALLOW_DATA_CHANGE:-}" ] || exit 0
-
-# stop REASON keeps the server from starting.
+# stop REASON keeps the server from starting, unless its owner has allowed this version and this folder.
 stop() {
+  [ -z "${GUARDIAN_ALLOW_DATA_CHANGE:-}" ] || return 0
   echo "$1 Nothing was changed. Go back to the previous image and folder. To start anyway, annotate the StatefulSet with stateful-guardian.io/allow-data-change=TAG_OF_THE_IMAGE, and run kubectl rollout restart." >&2
   exit 1
 }
@@ -31,12 +30,23 @@ volumes() {
 find_other_database() {
   find_mount "$1"
   if ! is_container_storage; then roots=$mount_point; elif [ -n "${GUARDIAN_FOLDER:-}${image_folder:-}" ]; then roots=$(volumes); else return 1; fi
-  for root in $roots; do
+  find_database_below "$roots"
+}
+
+# find_database_below FOLDERS sets `other` to a database that is at most three levels below one of these folders.
+find_database_below() {
+  for root in $1; do
     for other in "$root" "$root"/* "$root"/*/* "$root"/*/*/*; do
       if is_database "$other"; then return 0; fi
     done
   done
   return 1
+}
+
+# Tells the runner if no volume has a database. The controller then decides whether the pod may start empty.
+end_if_empty() {
+  roots=$(volumes)
+  if [ -n "$roots" ] && ! find_database_below "$roots"; then exit "${GUARDIAN_EXIT_IF_EMPTY:-0}"; fi
 }
 
 # would_start_beside_old_data FOLDER succeeds if the server would create a database there, although the volume has one in `other`.

@@ -5,6 +5,7 @@ notes: |
   Each pod copies the data of the others before it gets a vote, and loses the vote before a scale-in removes the pod.
   ZooKeeper has to start with the configuration that configure.sh writes from /config/zoo.cfg, as in examples/zookeeper.
 level: full
+frozen: true
 sameDatabaseAs: zookeeper-basic
 manifest:
   name: zookeeper-policy

@@ -36,6 +36,7 @@ spec:
       containers:
       - name: redis
         image: redis:7-alpine
+        args: [--appendonly, "yes"]
         ports:
         - name: redis
           containerPort: 6379

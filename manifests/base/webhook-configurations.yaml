@@ -22,7 +22,7 @@ webhooks:
     resources: [statefulsets]
     operations: [CREATE, UPDATE]
     scope: Namespaced
-  # Without the webhook, a StatefulSet is admitted unguarded, after this timeout at the latest.
+  # Without the webhook, a request goes on after this timeout, unless the next entry refuses it.
   failurePolicy: Ignore
   timeoutSeconds: 2
   matchPolicy: Equivalent
@@ -35,6 +35,52 @@ webhooks:
     - key: kubernetes.io/metadata.name
       operator: NotIn
       values: [kube-system, kube-node-lease, stateful-guardian]
+# Repeats that call for a request that can destroy data, and refuses the request without an answer. An apply of the same manifest does not
+# get here if the first call has restored the guardian's part. A condition cannot see the namespace, so the label fail-open switches this off.
+- name: required-statefulsets.stateful-guardian.io
+  admissionReviewVersions: [v1]
+  clientConfig:
+    service:
+      name: guardian-webhook
+      namespace: stateful-guardian
+  rules:
+  - apiGroups: [apps]
+    apiVersions: [v1]
+    resources: [statefulsets]
+    operations: [CREATE, UPDATE]
+    scope: Namespaced
+  matchConditions:
+  - name: is-not-by-kubernetes-or-the-controller
+    expression: >-
+      !request.userInfo.username.endsWith(':guardian-controller') && !(request.userInfo.username in [
+      'system:serviceaccount:kube-system:generic-garbage-collector', 'system:serviceaccount:kube-system:namespace-controller',
+      'system:kube-controller-manager'])
+  - name: is-guarded
+    expression: >-
+      oldObject == null ? object.metadata.?annotations[?'stateful-guardian.io/policy'].hasValue()
+      : oldObject.spec.template.?metadata.?annotations[?'stateful-guardian.io/injected'].hasValue() && !has(oldObject.metadata.deletionTimestamp)
+  - name: is-neither-on-hold-nor-excluded
+    expression: >-
+      [object == null ? oldObject : object].all(set, !set.metadata.?annotations[?'stateful-guardian.io/hold'].hasValue() &&
+      !(set.metadata.?annotations[?'stateful-guardian.io/inject'].orValue('').lowerAscii() in ['false', 'no', 'off', 'n', '0', 'disabled']))
+  - name: can-destroy-data
+    expression: >-
+      object == null || oldObject == null || object.spec.template != oldObject.spec.template ||
+      object.spec.?replicas.orValue(1) == 0 && oldObject.spec.?replicas.orValue(1) > 0
+  failurePolicy: Fail
+  timeoutSeconds: 10
+  matchPolicy: Equivalent
+  reinvocationPolicy: IfNeeded
+  sideEffects: NoneOnDryRun
+  namespaceSelector:
+    matchLabels:
+      stateful-guardian.io/enabled: "true"
+    matchExpressions:
+    - key: kubernetes.io/metadata.name
+      operator: NotIn
+      values: [kube-system, kube-node-lease, stateful-guardian]
+    - key: stateful-guardian.io/fail-open
+      operator: DoesNotExist
 # Keeps the number of replicas until the members that a scale-in removes have left, if the policy has a `leave` hook.
 - name: scales.stateful-guardian.io
   admissionReviewVersions: [v1]
@@ -221,7 +267,7 @@ webhooks:
     resources: [persistentvolumeclaims]
     operations: [DELETE]
     scope: Namespaced
-  # Without the webhook, nothing is denied: a StatefulSet can always be created, scaled and deleted, and so can a PVC.
+  # Without the webhook, a request goes on, unless one of the next two entries refuses it.
   failurePolicy: Ignore
   timeoutSeconds: 2
   matchPolicy: Equivalent
@@ -233,6 +279,85 @@ webhooks:
     - key: kubernetes.io/metadata.name
       operator: NotIn
       values: [kube-system, kube-node-lease, stateful-guardian]
+# Repeats that call for a request that can destroy data, and refuses the request without an answer. Its conditions are those of
+# required-statefulsets.
+- name: required-guards.stateful-guardian.io
+  admissionReviewVersions: [v1]
+  clientConfig:
+    service:
+      name: guardian-webhook
+      namespace: stateful-guardian
+  rules:
+  - apiGroups: [apps]
+    apiVersions: [v1]
+    resources: [statefulsets]
+    operations: [CREATE, UPDATE, DELETE]
+    scope: Namespaced
+  matchConditions:
+  - name: is-not-by-kubernetes-or-the-controller
+    expression: >-
+      !request.userInfo.username.endsWith(':guardian-controller') && !(request.userInfo.username in [
+      'system:serviceaccount:kube-system:generic-garbage-collector', 'system:serviceaccount:kube-system:namespace-controller',
+      'system:kube-controller-manager'])
+  - name: is-guarded
+    expression: >-
+      oldObject == null ? object.metadata.?annotations[?'stateful-guardian.io/policy'].hasValue()
+      : oldObject.spec.template.?metadata.?annotations[?'stateful-guardian.io/injected'].hasValue() && !has(oldObject.metadata.deletionTimestamp)
+  - name: is-neither-on-hold-nor-excluded
+    expression: >-
+      [object == null ? oldObject : object].all(set, !set.metadata.?annotations[?'stateful-guardian.io/hold'].hasValue() &&
+      !(set.metadata.?annotations[?'stateful-guardian.io/inject'].orValue('').lowerAscii() in ['false', 'no', 'off', 'n', '0', 'disabled']))
+  - name: can-destroy-data
+    expression: >-
+      object == null || oldObject == null || object.spec.template != oldObject.spec.template ||
+      object.spec.?replicas.orValue(1) == 0 && oldObject.spec.?replicas.orValue(1) > 0
+  failurePolicy: Fail
+  timeoutSeconds: 10
+  matchPolicy: Equivalent
+  sideEffects: None
+  namespaceSelector:
+    matchLabels:
+      stateful-guardian.io/enabled: "true"
+    matchExpressions:
+    - key: kubernetes.io/metadata.name
+      operator: NotIn
+      values: [kube-system, kube-node-lease, stateful-guardian]
+    - key: stateful-guardian.io/fail-open
+      operator: DoesNotExist
+# Does so for a request to scale to zero, which shows neither the template nor the annotations of its StatefulSet.
+- name: required-scales.stateful-guardian.io
+  admissionReviewVersions: [v1]
+  clientConfig:
+    service:
+      name: guardian-webhook
+      namespace: stateful-guardian
+  rules:
+  - apiGroups: [apps]
+    apiVersions: [v1]
+    resources: [statefulsets/scale]
+    operations: [UPDATE]
+    scope: Namespaced
+  matchConditions:
+  - name: is-not-by-kubernetes-or-the-controller
+    expression: >-
+      !request.userInfo.username.endsWith(':guardian-controller') && !(request.userInfo.username in [
+      'system:serviceaccount:kube-system:generic-garbage-collector', 'system:serviceaccount:kube-system:namespace-controller',
+      'system:kube-controller-manager'])
+  - name: scales-to-zero
+    expression: object.?spec.?replicas.orValue(0) == 0 && oldObject.?spec.?replicas.orValue(0) > 0
+  failurePolicy: Fail
+  timeoutSeconds: 10
+  matchPolicy: Equivalent
+  sideEffects: None
+  namespaceSelector:
+    matchLabels:
+      stateful-guardian.io/enabled: "true"
+    matchExpressions:
+    - key: kubernetes.io/metadata.name
+      operator: NotIn
+      values: [kube-system, kube-node-lease, stateful-guardian]
+    - key: stateful-guardian.io/fail-open
+      operator: DoesNotExist
 - name: evictions.stateful-guardian.io
   admissionReviewVersions: [v1]
   clientConfig:

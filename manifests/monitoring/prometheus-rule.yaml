@@ -18,7 +18,7 @@ spec:
         server: webhook
       annotations:
         summary: The guardian's webhook is down, or not ready.
-        description: StatefulSets are stored unguarded, after a delay of up to 4 s, and policies cannot be applied. Pods start, stop and restart as always.
+        description: New StatefulSets are stored unguarded, and neither policies nor guarded StatefulSets can be changed. Pods start, stop and restart as always.
         command: guardian check
         runbook: docs/runbook.md#guardianwebhookdown
         runbook_url: '{{ with "" }}{{ . }}#guardianwebhookdown{{ end }}'
@@ -337,7 +337,7 @@ spec:
         runbook: docs/runbook.md#guardianepisodeopen
         runbook_url: '{{ with "" }}{{ . }}#guardianepisodeopen{{ end }}'
     - alert: GuardianSetWaitsForPerson
-      expr: sum by (namespace, set, reason) (guardian_held{reason=~"UnknownHistory|BootstrapFailed|HookFailed|BreakerOpen|NotFenced|NoFailover|RoleContested|RoleOutdated|RoleMissing|TwoBudgets|ClusterRestart|UpdateStopped|NoSuchContainer|NoSuchRole|Forbidden|PolicyInvalid|VolumeCannotGrow|Exchange"}) > 0
+      expr: sum by (namespace, set, reason) (guardian_held{reason=~"UnknownHistory|BootstrapFailed|HookFailed|BreakerOpen|NotFenced|NoFailover|RoleContested|SeparateDatabases|EmptyPrimary|RoleOutdated|RoleMissing|TwoBudgets|ClusterRestart|UpdateStopped|NoSuchContainer|NoSuchRole|Forbidden|PolicyInvalid|VolumeCannotGrow|Exchange"}) > 0
       for: 5m
       labels:
         severity: critical

@@ -16,7 +16,7 @@ use crate::plumbing::set::Set;
 /// The guardian runs `bootstrap` and `join` only on volumes that it knows to be new. For other volumes, and after a `bootstrap`
 /// with an unknown outcome, it waits for your decision (`UnknownHistory`, `BootstrapFailed`). Look at the data first.
 ///
-/// With --bootstrapped, the pods run `rejoin`. Volumes that a scale-in has left behind belong to no member, so a pod that later
+/// With --bootstrapped, the policy's task `adopt` runs in each ready pod, if it has one, and the pods then run `rejoin`. Volumes that a scale-in has left behind belong to no member, so a pod that later
 /// starts on one runs `join`.
 ///
 /// With --new, the cluster is created again, whatever the volumes contain. On a terminal, the command lists the PVCs and asks
@@ -57,6 +57,9 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
         let volumes = adopt::volumes(&set).await?;
         if args.what.new && !args.yes && !args.dry_run {
             ask(&set, &volumes)?;
+        }
+        if args.what.bootstrapped && !args.dry_run {
+            adopt::prepare(&set).await?;
         }
         let adopted = if args.what.bootstrapped { Adopted::Member } else { Adopted::New };
         let decision = adopt::adopt(&set.with_dry_run(args.dry_run), &volumes, adopted).await?;

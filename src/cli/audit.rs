@@ -65,7 +65,7 @@ const REASONS: &str = "\
     Injected, AlreadyInjected, PinnedByRecord, Restored, Removed, TemplateUnchanged, NoPolicy, NotApplicable, NotOurs, \
     Terminating, Unreadable, ValidPolicy, InvalidPolicy, NotApproved, NotAnswered, NotRecorded, BackupsCannotRead, AwaitsApproval, \
     PolicyUnreadable, PolicyDeleted, NotAPolicy, NothingToGuard, BelowMinReplicas, FirstOrdinalChanged, ScaleInByMany, MembersLeave, ShutsDown, DeletionDenied, \
-    DataCannotFollow, EmptySuccessor, StopsAllPods, InitCannotRun, \
+    DeletesData, LosesMajority, LosesShard, SplitsData, CrashLosesWrites, DataCannotFollow, EmptySuccessor, StopsAllPods, InitCannotRun, \
     Held, Exempt, UnknownSet, SwitchChanged, NotGuarded, NotReady, WithoutRole, OnlyReplica, UnknownPod, MembersRejoin, HandingOver, \
     HandOverExpired, HandOverUnknown, GuardedUpdate, ControllerAway, VolumeSized, TooLate";
 

@@ -88,6 +88,9 @@ pub(super) struct Args {
     /// Cause the incidents without the guardian, for comparison
     #[arg(long)]
     without_guardian: bool,
+    /// Start a copy that has Secrets although this cluster is not shown to enforce NetworkPolicies
+    #[arg(long)]
+    skip_isolation_test: bool,
     /// For PostgreSQL: archive the copy into a temporary repository, and restore it to a moment after the incidents. It needs restic
     #[arg(long, conflicts_with = "without_guardian")]
     point_in_time: bool,
@@ -150,6 +153,7 @@ impl Args {
             timeout: self.timeout,
             without_guardian: self.without_guardian,
             point_in_time: self.point_in_time,
+            tests_isolation: !self.skip_isolation_test,
             without_volumes: &self.without.volumes,
             storage_class: self.storage_class.as_deref(),
             keeps_namespace: self.keep,

@@ -69,7 +69,7 @@ impl Args {
                     set.advice().scale(0)
                 );
             }
-            scale::scale(set, 0).await?;
+            if self.lose_data { scale::to_zero_despite_loss(set).await? } else { scale::scale(set, 0).await? }
         }
         if set.is_dry_run || self.selection.no_wait {
             anstream::println!("StatefulSet {name} shuts down{}", dry(set.is_dry_run));

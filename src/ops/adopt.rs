@@ -8,8 +8,12 @@ use kube::ResourceExt as _;
 use kube::api::ListParams;
 
 use crate::plumbing::cluster::call;
+use crate::plumbing::emptied::container;
+use crate::plumbing::exec::{self, Direct};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::set::Set;
+
+const ADOPT: &str = "adopt";
 
 /// The StatefulSet's PVCs that are not marked as its data yet. Without volumeClaimTemplates, the StatefulSet itself.
 pub(crate) async fn volumes(set: &Set) -> Result<Vec<Volume>, Failure> {
@@ -34,6 +38,21 @@ pub(crate) async fn volumes(set: &Set) -> Result<Vec<Volume>, Failure> {
         return Err(format!("StatefulSet {name} has no PVCs to adopt: {why}").into());
     }
     Ok(volumes)
+}
+
+/// Runs the policy's task `adopt` in each ready pod, which may not be guarded yet. It writes down what a restart would forget.
+pub(crate) async fn prepare(set: &Set) -> Result<(), Failure> {
+    let view = set.observe().await?;
+    // A user may decide about the volumes before a policy is stored.
+    let Ok(policy) = set.policy(&view).await else { return Ok(()) };
+    let Some(task) = policy.tasks.get(ADOPT).map(|task| &task.hook) else { return Ok(()) };
+    let container = container(set, &policy, task.container.as_ref());
+    let command = Direct { name: ADOPT, program: &task.program, container, env: &task.env, timeout: task.timeout };
+    for pod in set.view().await?.pods.values().filter(|pod| pod.is_ready()) {
+        let failed = |error| format!("nothing was adopted, because the task {ADOPT} has failed in pod {}: {error}", pod.name());
+        command.run(set, pod.name(), exec::tools(pod)).await.map_err(failed)?;
+    }
+    Ok(())
 }
 
 /// Records the decision, and returns it as a sentence.

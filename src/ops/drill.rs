@@ -34,7 +34,6 @@ use trial::Trials;
 use crate::plumbing::cluster::Cluster;
 use crate::plumbing::copy::{cluster_info, new_seed};
 use crate::plumbing::failure::Failure;
-use crate::plumbing::isolation;
 use crate::plumbing::sandbox::{Sandbox, Usage};
 use crate::plumbing::signals::Signals;
 
@@ -56,6 +55,7 @@ pub(crate) struct Drill<'a> {
     pub(crate) without_volumes: &'a [String],
     pub(crate) storage_class: Option<&'a str>,
     pub(crate) keeps_namespace: bool,
+    pub(crate) tests_isolation: bool,
     /// Whether the manifests came from standard input, so that a `manual` incident has to ask the terminal.
     pub(crate) has_used_stdin: bool,
 }
@@ -150,11 +150,11 @@ impl Drill<'_> {
     }
 
     async fn cause_incidents(&self, sandbox: &Sandbox, copy: &Copy, mut add: impl FnMut(Row)) -> Result<(), Failure> {
+        sandbox.isolate(copy, self.tests_isolation).await?;
         let began = Instant::now();
         sandbox.install(copy).await?;
         let mut trials = Trials::new(sandbox, copy, self);
-        let (start, ()) = tokio::join!(trials.start(began), isolation::warn_unless_isolated(sandbox));
-        add(start?);
+        add(trials.start(began).await?);
         for preparation in self.preparations(copy) {
             add(trials.run(&Incident(vec![preparation])).await?);
         }

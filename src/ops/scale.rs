@@ -3,7 +3,8 @@
 use guardian_cluster::managers;
 use guardian_core::request::start::Start;
 use guardian_core::request::{shutdown, wanted_replicas};
-use guardian_objects::StatefulSet;
+use guardian_objects::retention::{WHEN_SCALED, deletes_claims};
+use guardian_objects::{StatefulSet, names};
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
@@ -34,6 +35,22 @@ pub(crate) async fn scale(set: &Set, to: u32) -> Result<(), Failure> {
         drop(managers::restore(&sets, &changed.metadata, managers::others(&before.metadata)).await);
     }
     Ok(())
+}
+
+/// Requests zero replicas with the annotation that lets Kubernetes delete the PVCs. Afterwards, the StatefulSet is protected again.
+pub(crate) async fn to_zero_despite_loss(set: &Set) -> Result<(), Failure> {
+    if !deletes_claims(&set.object, WHEN_SCALED) || set.object.annotation(names::ALLOW_DELETION).is_some() {
+        return scale(set, 0).await;
+    }
+    if set.is_dry_run {
+        return Ok(());
+    }
+    let annotate =
+        async |value: Option<&str>| set.merge(&json!({"metadata": {"annotations": {(names::ALLOW_DELETION): value}}})).await;
+    annotate(Some("true")).await?;
+    let scaled = scale(set, 0).await;
+    annotate(None).await?;
+    scaled
 }
 
 /// Why the StatefulSet would not have its data after a shutdown.

@@ -20,14 +20,16 @@ use crate::plumbing::messages::Progress;
 const AT_ONCE: usize = 8;
 
 pub(crate) fn of_files(files: &[PathBuf]) -> Result<Report, Failure> {
-    let documents = manifests::read(files)?;
+    let (documents, unreadable) = manifests::read_readable(files)?;
     let mut inventory = Inventory::default();
     inventory.policies = manifests::policies(&documents).unwrap_or_default();
     let unnamed = manifests::namespace_of_unnamed(&documents);
     for document in documents.iter().filter(|document| document.value.kind() != "Secret") {
         inventory.add(document.namespace(unnamed), document.value.clone());
     }
-    Ok(scan::scan(&inventory, today(), false))
+    let mut report = scan::scan(&inventory, today(), false);
+    report.not_checked.extend(unreadable.iter().map(|error| format!("A file is no manifest that can be read: {error}")));
+    Ok(report)
 }
 
 /// Scans one namespace, or all that the caller may read.

@@ -76,26 +76,27 @@ pub(crate) fn require_passed(pod: &Pod) -> Result<(), Failure> {
 
 /// Prints a warning unless the test shows that a sandbox is isolated.
 pub(crate) async fn warn_unless_isolated(sandbox: &Sandbox) {
-    if is_shown_to_be_open(sandbox).await {
-        say!("Warning: {NOT_ENFORCED}");
+    if let Some(doubt) = doubt(sandbox).await {
+        say!("Warning: {doubt}");
     }
 }
 
-/// Fails if the test shows that a sandbox is not isolated. Without an installed guardian there is no test, and only a warning.
-pub(crate) async fn refuse_if_open(sandbox: &Sandbox) -> Result<(), Failure> {
-    if is_shown_to_be_open(sandbox).await { Err(format!("{NOT_ENFORCED}. {ADVICE}").into()) } else { Ok(()) }
+/// Fails unless the test shows that a sandbox is isolated.
+pub(crate) async fn require_isolated(sandbox: &Sandbox) -> Result<(), Failure> {
+    doubt(sandbox).await.map_or(Ok(()), |doubt| Err(format!("{doubt}. {ADVICE}").into()))
 }
 
-/// Whether a pod in the sandbox can connect to the guardian's webhook. It warns if that cannot be tested.
-async fn is_shown_to_be_open(sandbox: &Sandbox) -> bool {
+/// Tests whether a pod in the sandbox can connect to the guardian's webhook. Returns `None` if it cannot.
+async fn doubt(sandbox: &Sandbox) -> Option<String> {
     let pod = format!("guardian-{}-isolation-test", sandbox.usage.noun);
-    let code = exit_code(sandbox, &pod).await.ok().flatten();
-    // The user may lack the permission to read the guardian's installation, or there is none.
-    if !matches!(code, Some(0 | 1)) {
-        say!("Warning: {UNTESTED}");
-    }
+    let code = exit_code(sandbox, &pod).await;
     drop(call("delete the pod of the isolation test", sandbox.api::<Pod>().delete(&pod, &DeleteParams::default())).await);
-    code == Some(1)
+    match code {
+        Ok(Some(0)) => None,
+        Ok(Some(1)) => Some(NOT_ENFORCED.to_owned()),
+        Ok(_) => Some(format!("{UNTESTED}. The test needs an installed guardian")),
+        Err(error) => Some(format!("{UNTESTED}. The test has failed: {error}")),
+    }
 }
 
 async fn exit_code(sandbox: &Sandbox, name: &str) -> Result<Option<i64>, Failure> {

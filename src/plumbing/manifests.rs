@@ -133,6 +133,23 @@ pub(crate) fn read(paths: &[PathBuf]) -> Result<Vec<Document>, ManifestError> {
     Ok(all)
 }
 
+/// Like [`read`], for a survey of a whole repository, which also has templates and other files. It returns the error of each file in a
+/// directory that cannot be read, and goes on.
+pub(crate) fn read_readable(paths: &[PathBuf]) -> Result<(Vec<Document>, Vec<ManifestError>), ManifestError> {
+    let mut all = Vec::new();
+    let mut errors = Vec::new();
+    for path in paths {
+        for file in files(path)? {
+            match read(&[file]) {
+                Ok(documents) => all.extend(documents),
+                Err(error) if path.is_dir() => errors.push(error),
+                Err(error) => return Err(error),
+            }
+        }
+    }
+    Ok((all, errors))
+}
+
 /// The path itself, or all manifests below it, sorted by name. Symbolic links to directories are not followed, because they may form a loop.
 pub(crate) fn files(path: &Path) -> Result<Vec<PathBuf>, ManifestError> {
     if !path.is_dir() {

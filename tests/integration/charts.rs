@@ -35,7 +35,15 @@ fn each_fixture_gets_the_policy_of_its_folder_and_lint_is_quiet() {
         for file in fixtures(engine.name) {
             let manifests = fs::read_to_string(&file).expect("a fixture");
             let own = manifests.lines().take(10).find_map(|line| line.strip_prefix("# new: ")).unwrap_or_default();
-            let arguments: Vec<&str> = ["new", "-f", "-"].into_iter().chain(own.split_whitespace()).collect();
+            let mut arguments: Vec<&str> = ["new", "-f", "-"].into_iter().chain(own.split_whitespace()).collect();
+            if engine.card.frozen {
+                assert!(
+                    !guardian(&arguments, &manifests).stdout.contains(&format!("from: {}\n", engine.name)),
+                    "{}",
+                    engine.name
+                );
+                arguments.extend(["--for", engine.name]);
+            }
             let written = guardian(&arguments, &manifests);
             let chosen: Vec<&str> = written.stdout.lines().filter_map(|line| line.strip_prefix("    from: ")).collect();
             if chosen.is_empty() || chosen.iter().any(|from| *from != engine.name) {
@@ -109,7 +117,12 @@ fn in_doubt_the_policy_is_the_one_that_changes_no_data() {
     let plain = chart("db", "image: redis", "");
     let without_its_files = plain.split_once("---\n").expect("two documents").1.to_owned();
     for (manifests, from, why) in [
-        (plain.clone(), "from: redis\n", "If the pods are meant to be independent"),
+        (plain.clone(), "from: redis-basic\n", "To have the guardian form the cluster"),
+        (
+            chart("db", "image: redis, args: [--appendonly, 'yes', --min-replicas-to-write, '1']", ""),
+            "from: redis-failover\n",
+            "If the pods are meant to be independent",
+        ),
         (without_its_files, "from: redis-basic\n", "The ConfigMap db-files was not found"),
         (format!("{plain}status: {{replicas: 3}}\n"), "from: redis-basic\n", "The pods are running"),
     ] {

@@ -65,7 +65,13 @@ fn every_webhook_calls_our_service_and_only_the_one_of_policies_can_hold_anythin
         assert_eq!(service["namespace"], NAMESPACE, "{name}");
         assert!(service["path"].is_null(), "{name}: applying it again must not take the secret path out");
         named(&base, "Service", &service["name"]);
-        let (policy, most) = if name.starts_with("policies.") { ("Fail", 5) } else { ("Ignore", 2) };
+        let (policy, most) = if name.starts_with("policies.") {
+            ("Fail", 5)
+        } else if name.starts_with("required-") {
+            ("Fail", 10)
+        } else {
+            ("Ignore", 2)
+        };
         assert_eq!(webhook["failurePolicy"], policy, "{name}");
         assert!(webhook["timeoutSeconds"].as_i64().is_some_and(|seconds| seconds <= most), "{name}");
         let selector = if webhook["namespaceSelector"].is_null() { "objectSelector" } else { "namespaceSelector" };

@@ -77,7 +77,11 @@ fn a_policy_for_another_set_has_its_names_and_says_what_to_decide() {
         let lint = guardian(&["lint", "-f", &file("")], "");
         // The set lacks what most engines expect, and the copy has not been adapted to it yet.
         let errors = lint.stdout.lines().filter(|line| line.contains(": error "));
-        assert!(errors.clone().all(|line| line.contains("engine-cannot-work")), "{example}: {}", lint.stdout);
+        assert!(
+            errors.clone().all(|line| line.contains("engine-cannot-work") || line.contains("crash-loses-writes")),
+            "{example}: {}",
+            lint.stdout
+        );
         assert_eq!(lint.code, Some(i32::from(errors.count() > 0)), "{example}: {}", lint.stdout);
         let rehearsed = guardian(&["simulate", "-f", &file(""), "--scenario", "crash"], "");
         assert_eq!(rehearsed.code, Some(0), "{example}: {}{}", rehearsed.stdout, rehearsed.stderr);

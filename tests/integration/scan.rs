@@ -38,3 +38,16 @@ fn names_stay_text_in_the_web_page() {
     assert!(page.contains("shop/&lt;script&gt;alert(1)") && !page.contains("<script"), "{page}");
     assert!(page.contains("<h1>Risks of databases in manifests</h1>"), "{page}");
 }
+
+#[test]
+fn a_file_that_cannot_be_read_is_listed_and_ends_the_scan_only_if_it_was_named() {
+    let folder = tempfile::tempdir().expect("a directory");
+    let template = folder.path().join("template.yaml");
+    std::fs::write(&template, "metadata:\n  name: {{ .Release.Name }}\n").expect("a file");
+    std::fs::write(folder.path().join("all.yaml"), manifests()).expect("a file");
+    let scan =
+        |path: &std::path::Path| guardian(&["scan", "--fail-on", "never", "-o", "json", "-f", &path.display().to_string()], "");
+    let report: Value = serde_json::from_str(&scan(folder.path()).stdout).expect("JSON");
+    assert!(report["databases"][1]["set"] == "fine" && report["notChecked"].to_string().contains("template.yaml:2"), "{report}");
+    assert_eq!(scan(&template).code, Some(1));
+}

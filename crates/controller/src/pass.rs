@@ -113,6 +113,14 @@ impl Pass<'_> {
         }
         holds.extend(context.collector.members_files(key).map(|why| held(reason::Hold::MembersNotCurrent, why)));
         holds.extend(starts::holds(observed, policy, state, &starting));
+        match starts::hold_of_empty_primary(observed, policy, state, &starting) {
+            Some((from, _)) if now < from => wakes.push(from),
+            Some((_, held)) => {
+                holds.push(held);
+                wakes.extend(now.checked_add(starts::LOOK_AGAIN).ok());
+            }
+            None => {}
+        }
         self.keep_holds(&holds, now).await;
         context.recorder.held(key, observed, &holds);
         wakes.into_iter().min().map(|at| Duration::try_from(at.duration_since(now)).unwrap_or_default())

@@ -213,6 +213,7 @@ async fn tell_at_once(context: &Context, key: &SetKey) {
     let Ok(state) = context.ledgers.look(key, &observed.set.uid).await else { return };
     context.evidence.complete(&mut observed, Some(&state)).await;
     context.complete(key, Some(policy), &mut observed);
+    observed.group = group::observe(context, key, policy).await;
     let starting = context.cluster.starting(key, &observed);
     if decide(&observed, Some(policy), &state, context.clock.now()).steps.is_empty() {
         context.starts.tell(key, &starting, (&observed, Some(policy), &state));

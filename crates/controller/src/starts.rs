@@ -2,7 +2,7 @@
 //! waits for it as long as its policy says (see [`start_wait`](guardian_core::policy::Hooks::start_wait)).
 //!
 //! A pod of a cluster with a `position` hook starts only once it is told. While its cluster is up, that is at once; otherwise the core decides whose turn
-//! it is. One that must not start during a failover is told that first.
+//! it is. One that must not start during a failover, or without its data, is told that first.
 //!
 //! It is told when there is nothing left to write, so it agrees with the ledger: at once, or by the next reconciliation, which may have to wait for many
 //! others. A pod that cannot be reached is told again until its `init` goes on.
@@ -20,11 +20,12 @@ use guardian_cluster::observed::Starting;
 use guardian_cluster::runner::{Exec, ExecError, Queries};
 use guardian_cluster::set_key::SetKey;
 use guardian_core::ledger::State;
-use guardian_core::lifecycle::{Held, MayStart, Observed, Pod, entry, facts, question, start_reason};
+use guardian_core::lifecycle::{EmptyPrimary, Held, MayStart, Observed, Pod, entry, facts, question, start_reason};
 use guardian_core::policy::{Policy, Program, START_WAIT};
 use guardian_core::reason;
 use guardian_hook::protocol::{Collect, Facts, MAX_ANSWER, Probe};
 use guardian_objects::names;
+use jiff::Timestamp;
 use tokio::time::{Instant, timeout};
 
 use super::action;
@@ -38,6 +39,9 @@ const PEER_ANSWERS_WITHIN: Duration = Duration::from_secs(10);
 const ASK_PEERS_AGAIN: Duration = Duration::from_secs(5);
 /// Pause before a pod that could not be told is told again.
 pub(super) const TELL_AGAIN: Duration = Duration::from_secs(1);
+
+/// Pause between the looks at a primary that waits without data. Nothing wakes its StatefulSet when another one of its group takes over.
+pub(super) const LOOK_AGAIN: Duration = Duration::from_secs(10);
 
 /// The pods that are told, and those that have been.
 pub(super) struct Starts {
@@ -97,7 +101,8 @@ impl Starts {
         }
         let told = all.entry(set.clone()).or_default();
         let id = |ordinal: u32, pod: &Starting| {
-            (pod.container_id.clone(), entry(observed, policy, state, ordinal) == MayStart::AfterFailover)
+            let would_wipe = pod.waits_if_empty.is_some() && EmptyPrimary::of(observed, policy, state, ordinal).is_some();
+            (pod.container_id.clone(), would_wipe || entry(observed, policy, state, ordinal) == MayStart::AfterFailover)
         };
         told.retain(|(run, _), _| waiting().any(|(_, pod)| pod.container_id == *run));
         for (ordinal, pod) in waiting() {
@@ -112,10 +117,11 @@ impl Starts {
             told.insert(id.clone(), Delivery::Underway);
             let entry = entry(observed, policy, state, *ordinal);
             let peers = (entry == MayStart::AfterPeerAnswers).then(|| peers(observed, &queries));
-            match (entry, &mut queries.request.start) {
-                (MayStart::AfterRun(run_id), Some(start)) => start.after = Some(run_id),
-                (MayStart::AfterFailover, Some(start)) => start.is_closed = true,
-                _ => {}
+            if let Some(start) = &mut queries.request.start {
+                start.is_closed = id.1;
+                if let MayStart::AfterRun(run_id) = entry {
+                    start.after = Some(run_id);
+                }
             }
             let order = Message { set: set.clone(), id, queries, peers };
             // The receiver lives as long as the controller.
@@ -156,7 +162,7 @@ impl Starts {
                 reason = facts.map(|facts| facts.reason.as_str()),
                 data = fact("GUARDIAN_DATA"),
                 cluster = fact("GUARDIAN_CLUSTER"),
-                waits = id.1.then_some("for a failover"),
+                waits = id.1,
                 error,
                 "a pod starts"
             );
@@ -226,4 +232,18 @@ pub(super) fn holds(observed: &Observed, policy: Option<&Policy>, state: &State,
     let failed = starting.iter().filter(|(_, pod)| pod.has_failed);
     let asked = failed.filter_map(|(ordinal, _)| question(observed, policy, state, *ordinal));
     asked.map(|why| Held { scenario: "init", reason: reason::Hold::UnknownHistory, why }).collect()
+}
+
+/// The hold of a primary that waits because it has no data, and the time from which that is certain.
+pub(super) fn hold_of_empty_primary(
+    observed: &Observed,
+    policy: Option<&Policy>,
+    state: &State,
+    starting: &[(u32, Starting)],
+) -> Option<(Timestamp, Held)> {
+    starting.iter().find_map(|(ordinal, pod)| {
+        let began = pod.waits_if_empty?;
+        let primary = EmptyPrimary::of(observed, policy, state, *ordinal)?;
+        Some((primary.is_certain_from(began), primary.held))
+    })
 }

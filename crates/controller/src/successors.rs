@@ -14,7 +14,7 @@ use guardian_core::succession::{self, Surroundings};
 use super::Context;
 use super::ledger::StoreError;
 
-/// Pause after a ledger could not be read, and while a loss lasts, because nothing else tells that the predecessor is back.
+/// Pause after a ledger could not be read, and while a loss lasts or may begin, because no event of the predecessor wakes its successor.
 const LOOK_AGAIN: Duration = Duration::from_secs(15);
 
 /// Returns when to look again. It costs no request unless a ledger is unknown or has to change.
@@ -35,8 +35,13 @@ pub(super) async fn notice(key: &SetKey, set: &StatefulSet, context: &Context) -
     let is_cache = guard.policy().is_some_and(|policy| policy.cache);
     let is_recreated = own.set_uid != footprint.uid;
     let has_orphan = names.iter().any(|name| cluster.set(&key.named(name)).is_none());
+    let now = context.clock.now();
+    let mut earlier: Vec<Arc<State>> =
+        names.iter().filter(|name| **name != key.name).filter_map(|name| ledgers.remembered(&key.named(name))).collect();
+    earlier.retain(|state| state.data.home.as_ref().is_some_and(|home| succession::may_replace(footprint, home, now)));
+    let follows_deserted = earlier.iter().any(|state| state.data.topology.has_lost_its_services());
     let mut around = Surroundings::default();
-    if !is_cache && (is_recreated || has_orphan || own.data.succession.is_some()) {
+    if !is_cache && (is_recreated || has_orphan || follows_deserted || own.data.succession.is_some()) {
         around = cluster.namespace_of(key);
         let mut others = around.ledgers_for(footprint, names.iter().map(String::as_str));
         others.retain(|name| *name != key.name);
@@ -49,7 +54,6 @@ pub(super) async fn notice(key: &SetKey, set: &StatefulSet, context: &Context) -
         }
     }
 
-    let now = context.clock.now();
     let mut changed = |before: &Arc<State>| {
         let mut state = State::clone(before);
         around.ledgers.insert(key.name.clone(), Arc::clone(before));
@@ -67,7 +71,9 @@ pub(super) async fn notice(key: &SetKey, set: &StatefulSet, context: &Context) -
     } else if let Some(rest) = suspects.wait(key) {
         return Ok(Some(rest));
     }
-    let again = (data.loss.is_some() && data.succession.is_some()).then_some(LOOK_AGAIN);
+    let may_be_deserted =
+        |state: &Arc<State>| state.data.home.as_ref().is_some_and(|home| !footprint.releases.is_disjoint(&home.releases));
+    let again = (data.loss.is_some() && data.succession.is_some() || earlier.iter().any(may_be_deserted)).then_some(LOOK_AGAIN);
     if data == own.data {
         return Ok(again);
     }

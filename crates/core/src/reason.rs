@@ -167,6 +167,10 @@ reasons! {
         RoleUnknown,
         /// Two pods claim a role with the same version, or one does while the other is away.
         RoleContested,
+        /// Several pods are primaries with data of their own, and have the same clients.
+        SeparateDatabases,
+        /// A primary without data is kept from starting, because another member still has the data.
+        EmptyPrimary,
         /// A pod still claims a role that another pod has with a higher version.
         RoleOutdated,
         /// The database does not accept writes.

@@ -21,6 +21,11 @@ use crate::{probe, reason};
 /// Usual names for the role of the pod that accepts writes, if the policy does not name it.
 pub const USUAL_PRIMARY: [&str; 2] = ["primary", "master"];
 
+/// Whether this is a usual role of a pod that has only a copy of the data.
+pub(crate) fn is_replica(role: &str) -> bool {
+    ["replica", "standby", "secondary", "slave", "follower", "member"].contains(&role)
+}
+
 /// A pod counts as silent if it has not reported a role for three intervals of the probe, but not earlier than this: one failed probe is not
 /// silence, and a node that is busy for some seconds is not gone.
 const LEAST_SILENCE: SignedDuration = SignedDuration::from_secs(15);

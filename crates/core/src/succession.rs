@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
 
-pub use notice::{notice, remember};
+pub use notice::{empty_successor, may_replace, notice, remember};
 
 use crate::ledger::{Home, State};
 use crate::policy::Logic;
@@ -104,6 +104,20 @@ impl Surroundings {
 }
 
 impl Predecessor<'_> {
+    /// Whether a Service of this one would lead to the pods of `set` too. The members of one cluster may share a Service across StatefulSets.
+    #[must_use]
+    pub fn shares_clients_with(&self, set: &Footprint) -> bool {
+        let home = &self.home;
+        let may_join = set.database.is_some_and(|database| database.description.elects || database.has(Logic::MongoDb));
+        let has_same_service = !home.service.is_empty() && set.service == home.service;
+        !home.selector.is_empty() && set.selector == home.selector || has_same_service && !may_join
+    }
+
+    /// Whether its clients cannot reach it any more. Helm deletes its Services also if the deletion of the StatefulSet is refused.
+    fn is_out_of_reach(&self) -> bool {
+        !self.exists || self.state.data.topology.has_lost_its_services()
+    }
+
     /// Its PVCs in a sentence, such as `PVC data-db-0`.
     #[must_use]
     pub fn claims(&self) -> String {

@@ -95,6 +95,12 @@ pub const FOREVER: &str = "forever";
 /// The last argument of `guardian-hook init` in pods that wait for the end of a failover. A runner that does not know [`Facts::is_closed`] refuses it.
 pub const GATE: &str = "--gate";
 
+/// The flag of `guardian-hook init` in pods that wait for the controller only if their volume has no data.
+pub const IF_EMPTY: &str = "--if-empty";
+
+/// The variable with the exit code by which `init` says that the volume has no data.
+pub const EXIT_IF_EMPTY: &str = "GUARDIAN_EXIT_IF_EMPTY";
+
 /// The one of a pod's own hooks that runs while `init` waits: it succeeds if the cluster is up.
 pub const ALIVE: &str = "position.alive";
 

@@ -19,8 +19,16 @@ pub const APPROVALS: &str = "guardian-approvals";
 pub const LEASE: &str = "guardian-controller";
 /// `reportingController` of the guardian's Events.
 pub const REPORTER: &str = "stateful-guardian.io/controller";
-/// The only webhook without whose answer a request has to be refused.
+/// The webhook without whose answer a policy is refused.
 pub const POLICY_WEBHOOK: &str = "policies.stateful-guardian.io";
+/// The webhooks without whose answer a request is refused that can destroy data.
+pub const REQUIRED_WEBHOOKS: [&str; 3] = [
+    "required-statefulsets.stateful-guardian.io",
+    "required-guards.stateful-guardian.io",
+    "required-scales.stateful-guardian.io",
+];
+/// Namespace label: the API server does not require the answers of [`REQUIRED_WEBHOOKS`] there.
+pub const FAIL_OPEN: &str = "stateful-guardian.io/fail-open";
 /// ConfigMap label: the ConfigMap contains a policy.
 pub const POLICY: &str = "stateful-guardian.io/policy";
 /// Key of the policy in its ConfigMap; the other keys are scripts.

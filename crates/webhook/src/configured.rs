@@ -9,7 +9,7 @@ use std::time::Duration;
 use guardian_cluster::bounded;
 use guardian_cluster::errors;
 use guardian_cluster::registered::registered;
-use guardian_objects::names::POLICY_WEBHOOK;
+use guardian_objects::names::{POLICY_WEBHOOK, REQUIRED_WEBHOOKS};
 use k8s_openapi::api::admissionregistration::v1::{MutatingWebhookConfiguration, ValidatingWebhookConfiguration};
 use kube::{Api, Client};
 use prometheus::{IntGaugeVec, Opts, Registry};
@@ -102,5 +102,6 @@ impl Configured {
 /// The names of the webhooks with `failurePolicy: Fail` that are not meant to have it.
 fn failing<W>(webhooks: Option<Vec<W>>, read: impl Fn(W) -> (String, Option<String>)) -> Vec<String> {
     let all = webhooks.into_iter().flatten().map(read);
-    all.filter(|(name, policy)| name != POLICY_WEBHOOK && policy.as_deref() == Some("Fail")).map(|(name, _)| name).collect()
+    let may_fail = |name: &str| name == POLICY_WEBHOOK || REQUIRED_WEBHOOKS.contains(&name);
+    all.filter(|(name, policy)| !may_fail(name) && policy.as_deref() == Some("Fail")).map(|(name, _)| name).collect()
 }

@@ -24,7 +24,7 @@ use audit::Audit;
 use denials::Denials;
 use futures::future::BoxFuture;
 use guardian_cluster::registered::{counters, histograms};
-use guardian_core::admission::{self, ClusterFacts, Reason, Review, Settings, Verb, Verdict};
+use guardian_core::admission::{self, ClusterFacts, Decision, Reason, Review, Settings, Verb, Verdict};
 use guardian_core::policy::Approval;
 use guardian_objects::names;
 use hyper::StatusCode;
@@ -32,7 +32,7 @@ use hyper::body::Bytes;
 use jiff::Timestamp;
 use paths::{Kind, Paths, WebhookPath};
 use prometheus::{HistogramVec, IntCounterVec, Registry};
-use store::{POLICY_REVIEW_LIMIT, REVIEW_LIMIT, Store};
+use store::{POLICY_REVIEW_LIMIT, REQUIRED_REVIEW_LIMIT, REVIEW_LIMIT, Store};
 use tokio::net::TcpListener;
 use tokio::sync::Mutex;
 use tokio::time;
@@ -64,6 +64,8 @@ pub struct Webhook {
 /// One review that is being handled.
 struct Call<'r> {
     kind: Kind,
+    /// Whether the API server refuses the request without this answer. It sends the same request to an ordinary webhook, too.
+    is_required: bool,
     review: &'r Review<'r>,
     /// Whether it is larger than [`LARGE`].
     large: bool,
@@ -127,6 +129,11 @@ impl Webhook {
             facts = better;
             verdict = self.judge(call, &facts).await;
             asked.push(question);
+        }
+        let is_uninformed = facts.is_api_overloaded || verdict.question.is_some() && time::Instant::now() >= call.deadline;
+        if call.is_required && call.kind == Kind::Validate && is_uninformed && verdict.decision == Decision::Allowed {
+            let message = "the guardian could not read in time whether this request would destroy data: try again".to_owned();
+            return Verdict::deny(Reason::NotAnswered, 503, message);
         }
         verdict
     }
@@ -219,9 +226,16 @@ impl Handler for Webhook {
             return Answer::error(StatusCode::BAD_REQUEST, "this path is for reviews of other resources");
         }
         let is_policy_change = review.resource.plural == "configmaps" && review.verb != Verb::Delete;
-        let limit = if is_policy_change { POLICY_REVIEW_LIMIT } else { REVIEW_LIMIT };
+        let limit = if is_policy_change {
+            POLICY_REVIEW_LIMIT
+        } else if called.is_required {
+            REQUIRED_REVIEW_LIMIT
+        } else {
+            REVIEW_LIMIT
+        };
         let call = Call {
             kind: called.kind,
+            is_required: called.is_required,
             review: &review,
             large: body.len() > LARGE,
             now: (self.clock)(),
@@ -232,7 +246,12 @@ impl Handler for Webhook {
         // The API server has gone on without this verdict, so nothing may be stored for it.
         let verdict = if is_abandoned() { verdict } else { self.denials.or_last(&review, self.keep(&call, verdict).await) };
         pending.is_answered = true;
-        self.record(&review, &verdict, call.now, started, is_abandoned() || started.elapsed() >= limit + MARGIN);
+        // The call of the ordinary webhook has recorded the request. This one adds something only if that has lacked the time.
+        let adds_to_record =
+            !verdict.patch.is_empty() || verdict.reason == Reason::NotAnswered || started.elapsed() >= REVIEW_LIMIT;
+        if !call.is_required || adds_to_record {
+            self.record(&review, &verdict, call.now, started, is_abandoned() || started.elapsed() >= limit + MARGIN);
+        }
         Answer::ok(verdict.to_response(&review.uid))
     }
 }

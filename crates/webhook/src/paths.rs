@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use guardian_core::admission::Review;
+use guardian_objects::names;
 use k8s_openapi::api::admissionregistration::v1::{
     MutatingWebhookConfiguration, RuleWithOperations, ValidatingWebhookConfiguration, WebhookClientConfig,
 };
@@ -31,6 +32,8 @@ pub struct WebhookPath {
     pub kind: Kind,
     /// The resources in its rules, such as `pods/eviction`.
     pub resources: Arc<[String]>,
+    /// Whether it is one of [`names::REQUIRED_WEBHOOKS`].
+    pub is_required: bool,
 }
 
 /// The kind of a webhook.
@@ -133,11 +136,14 @@ impl Paths {
         let (mutating, validating) = tokio::try_join!(mutating.get_opt(name), validating.get_opt(name))?;
         let mutating = mutating.into_iter().flat_map(|c| c.webhooks.into_iter().flatten());
         let validating = validating.into_iter().flat_map(|c| c.webhooks.into_iter().flatten());
-        let mutating = mutating.map(|w| (w.client_config, Kind::Mutate, w.rules));
-        let named = mutating.chain(validating.map(|w| (w.client_config, Kind::Validate, w.rules)));
-        Ok(named
-            .filter_map(|(config, kind, rules)| Some((path(config)?, WebhookPath { kind, resources: resources(rules) })))
-            .collect())
+        let webhook = |kind, name: &str, rules| WebhookPath {
+            kind,
+            resources: resources(rules),
+            is_required: names::REQUIRED_WEBHOOKS.contains(&name),
+        };
+        let mutating = mutating.filter_map(|w| Some((path(w.client_config)?, webhook(Kind::Mutate, &w.name, w.rules))));
+        let validating = validating.filter_map(|w| Some((path(w.client_config)?, webhook(Kind::Validate, &w.name, w.rules))));
+        Ok(mutating.chain(validating).collect())
     }
 }
 

@@ -49,6 +49,8 @@ use tokio::time::Instant;
 pub(crate) const REVIEW_LIMIT: Duration = Duration::from_millis(1500);
 /// The same for a policy. The API server waits for 5 s, because a policy that is not approved is refused.
 pub(crate) const POLICY_REVIEW_LIMIT: Duration = Duration::from_millis(4500);
+/// The limit for a request that can destroy data. The API server waits for 10 s, and refuses it without an answer.
+pub(crate) const REQUIRED_REVIEW_LIMIT: Duration = Duration::from_millis(9500);
 
 /// The webhook's view of the cluster.
 pub struct Store {

@@ -22,6 +22,7 @@ mod notifications;
 mod pages;
 mod pinning;
 mod priority;
+mod required;
 mod rotation;
 mod switchover;
 mod tight;
@@ -116,7 +117,8 @@ async fn alone_a_killed_webhook_comes_back_and_answers() -> Outcome {
             ns.signal(pod, Signal::Kill).await?;
             let applied = ns.kubectl.apply_objects(&[application("app", 0)]).await?;
             assert!(applied.took < APPLY, "{:?}", applied.took);
-            ns.kubectl.run(&["delete", "statefulset", "app"]).await?.ok()?;
+            // That needs an answer, and the API server may still try the pod that was killed.
+            eventually("it is deleted", async || ns.kubectl.run(&["delete", "statefulset", "app"]).await?.ok()).await?;
         }
         webhook_is_back(ns).await?;
         ns.kubectl.apply_objects(&[application("app", 0)]).await?;

@@ -63,6 +63,7 @@ impl<'a> Reader<'a> {
         let command = step.command.replace("-n shop", &format!("-n {name}")).replace("enable shop", &format!("enable {name}"));
         // The test cluster does not enforce NetworkPolicies.
         let command = command.replace("guardian migrate -n", "guardian migrate --skip-isolation-test -n");
+        let command = command.replace("guardian drill -", "guardian drill --skip-isolation-test -");
         let done = shell_within(self.directory.path(), &format!("set -eo pipefail\n{command}"), COMMAND_TIME).await?;
         let printed = format!("{}\n{}", done.stdout, done.stderr).replace(name, "shop");
         let shows_failure = |line: &String| line.to_lowercase().starts_with("error") || line.starts_with("command terminated");

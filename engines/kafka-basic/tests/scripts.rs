@@ -116,3 +116,11 @@ fn the_drill_waits_for_further_brokers_before_it_creates_its_topic() {
     write(3).run().fails().says("does not exist yet");
     write(1).file("/guardian/first-answer", "1").run().fails().says("does not exist yet");
 }
+
+#[test]
+fn a_broker_is_a_shard_until_its_partitions_have_moved() {
+    let broker =
+        || script("inspect.sh", "inspect", "").folder("/data/logs/__cluster_metadata-0").folder("/data/logs/orders-1.0a-delete");
+    broker().run().succeeds().never_says("shard:");
+    broker().folder("/data/logs/orders-0").run().says("shard: it has partitions");
+}

@@ -56,5 +56,7 @@ if is_database "$folder"; then
   check_version
 elif [ ! -d "$folder/mysql" ] && would_start_beside_old_data "$folder"; then
   stop_for_old_data "$kind" "$folder"
+else
+  end_if_empty
 fi
 exit 0

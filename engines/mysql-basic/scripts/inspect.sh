@@ -36,6 +36,13 @@ report_old_plugin() {
   printf '%s\n' "blocks: 9.0 MySQL 9 lacks mysql_native_password, and would lock out $old. $remedy."
 }
 
+# Galera, and Group Replication in its multi-primary mode, accept writes in every member.
+report_primaries() {
+  case $(ask_server "show global variables where variable_name in ('wsrep_on', 'group_replication_single_primary_mode')" 2> /dev/null) in
+  *wsrep_on?ON* | *primary_mode?OFF*) echo 'primaries: several';;
+  esac
+}
+
 if ! log_in; then
   is_rejection "$code" || [ "$code" = $PLUGIN_IS_OFF ] || exit 1
   report_failed_login
@@ -47,6 +54,7 @@ if $is_temporary; then exit 0; fi
 echo "version: $product $version"
 printf '%s\n' "folder: $folder"
 report_missed_volume "$folder"
+report_primaries
 report_old_plugin
 report_options
 report_upgrade

@@ -330,3 +330,13 @@ fn a_rejected_password_is_tried_again_only_after_a_change_or_an_hour() {
     }
     inspect().env("SOURCE_ERROR", "ERROR 1045").run().has("/guardian/failed-login-481349", "ce67aa 1700003600 1045");
 }
+
+#[test]
+fn only_a_pod_without_any_database_asks_whether_it_may_start() {
+    check_data("8.4.2", &[("mysql.ibd", "x")]).env("GUARDIAN_EXIT_IF_EMPTY", "75").run().succeeds();
+    let empty =
+        Script::of("mysql-basic", "check-data.sh", "init").file("/proc/self/mountinfo", "2 1 8:1 / /data rw - ext4 disk rw");
+    let empty = empty.folder("/data").stub("mysqld", "echo 'mysqld  Ver 8.4.2 for Linux'");
+    empty.run().succeeds();
+    empty.env("GUARDIAN_EXIT_IF_EMPTY", "75").run().fails();
+}

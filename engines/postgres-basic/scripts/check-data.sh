@@ -79,4 +79,5 @@ elif ! command -v patroni > /dev/null && would_start_beside_old_data "$folder"; 
   stop_for_old_data PostgreSQL "$folder"
 fi
 prepare_reserve "$folder"
+is_database "$folder" || command -v patroni > /dev/null || end_if_empty
 exit 0

@@ -46,3 +46,13 @@ report_collations() {
   [ -z "$changed" ] || printf '%s %s\n' "warning: The collation version has changed in the database $changed, so indexes on text can miss rows and admit duplicates." \
     "Go back to the previous image, or run the task reindex-collations, which rebuilds the indexes and then refreshes the recorded version. [collation-changed]"
 }
+
+# Prints a line if every database sorts by bytes or by PostgreSQL's own rules, and no index or partition key has a collation of a library.
+report_independent_collations() {
+  _sorts_alone="datcollate in ('C', 'POSIX') and coalesce(to_jsonb(d) ->> 'datlocprovider', 'c') = 'c' or to_jsonb(d) ->> 'datlocprovider' = 'b'"
+  [ "$(sql "select bool_and(coalesce($_sorts_alone, false)) and count(*) <= 50 from pg_database d where datallowconn" 2> /dev/null)" = t ] || return 0
+  _in_use="select count(*) from pg_collation where (collprovider = 'i' or collprovider = 'c' and collcollate not in ('C', 'POSIX'))
+    and (oid in (select unnest(indcollation::oid[]) from pg_index) or oid in (select unnest(partcollation::oid[]) from pg_partitioned_table))"
+  _counts=$(sql "$DATABASES" | while IFS='' read -r _database; do sql_in "$_database" "$_in_use" < /dev/null 2> /dev/null || echo unknown; done)
+  case $_counts in '' | *[1-9u]*) ;; *) echo 'collations: independent';; esac
+}

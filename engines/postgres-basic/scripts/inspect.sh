@@ -44,6 +44,7 @@ if $can_query; then
   if is_braked; then due=$shortages; fi
   [ -z "$due" ] || printf '%s\n' "$due"
   report_collations
+  report_independent_collations
 else
   echo 'partial: no login'
 fi

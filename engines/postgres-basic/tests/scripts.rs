@@ -404,3 +404,20 @@ fn the_variables_of_immich_name_the_superuser_only_in_its_image() {
     pod.run().succeeds().calls("login postgres: at");
     pod.stub("immich-docker-entrypoint.sh", "").run().succeeds().calls("login photos:one at");
 }
+
+#[test]
+fn only_a_pod_without_any_database_asks_whether_it_may_start() {
+    let asking = |pod: Script| pod.env("GUARDIAN_EXIT_IF_EMPTY", "75");
+    asking(check_data("18", "/data/old")).run().succeeds();
+    let empty = Script::of("postgres-basic", "check-data.sh", "init").env("GUARDIAN_FOLDER", "/data/pg").stub("postgres", "");
+    let empty = asking(empty.file("/proc/self/mountinfo", ON_A_CLAIM).folder("/data/lost+found"));
+    empty.run().fails().never_says("would start empty");
+    empty.stub("patroni", "").run().succeeds();
+}
+
+#[test]
+fn an_allowed_change_of_the_data_skips_no_other_check() {
+    let allowed = check_data("17", "/data/old").env("GUARDIAN_ALLOW_DATA_CHANGE", "true").folder("/guardian");
+    allowed.run().succeeds().creates("/guardian/reserve-folder");
+    allowed.file("/data/.guardian-exchange/half-swapped", "").run().fails().says("guardian status");
+}

@@ -7,9 +7,8 @@ define_queries() {
 define_queries
 
 # Prints the condition that this standby streams from the Service, and would wait for two minutes if it had to connect again.
-# No option can be appended to a URI, which only a script of the user writes.
 streams_without_timeout() {
-  printf %s "current_setting('primary_conninfo') !~ 'tcp_user_timeout|^postgres(ql)?://'
+  printf %s "current_setting('primary_conninfo') !~ 'tcp_user_timeout'
     and exists (select from pg_stat_wal_receiver where status = 'streaming' and sender_host = '$PRIMARY_SERVICE')"
 }
 

@@ -3,8 +3,11 @@
 # Redis has no identifier of its data, so this finds out whether the start of the server found any keys. It needs storage.sh.
 # KEEPS_DATA is set by a policy that has a key of its own, and that writes a snapshot before each stop.
 
-# Later snapshots and rewrites destroy the evidence, so the first answer is kept: `found`, `nothing`, or the time of a file without keys.
+# Later snapshots and rewrites destroy the evidence, so the first answer is kept: `found`, `nothing`, `outdated`, or the time of a file without keys.
 START_NOTE=/guardian/redis-start
+
+# It exists while a primary has writes that are only in its memory and in its replicas, and has the run and the time of the last snapshot.
+UNSAVED_NOTE=/guardian/redis-unsaved
 
 # Prints when each of these files was written, the oldest first.
 times_of() { stat -L -c %Y "$@" 2> /dev/null | sort -n; }
@@ -23,6 +26,12 @@ judge_snapshot() {
   if [ -n "$_time" ] && { [ "$_time" -le "$started" ] || [ "$(field rdb_saves "$info")" = 0 ]; }; then echo "$_time"; else echo nothing; fi
 }
 
+# times_of_listed FOLDER does so for the files that a manifest names. Redis ignores all others, also after it has lost its manifest.
+times_of_listed() {
+  _listed=$(awk '$1 == "file" { print $2 }' "$1"/*.manifest 2> /dev/null) || true
+  for _file in $_listed; do times_of "$1/$_file"; done | sort -n
+}
+
 # Redis does not count the keys that the commands of an append-only file create. So the question is whether that file is new.
 judge_append_only_file() {
   _name=$(config_value appenddirname) || _name=''
@@ -31,16 +40,34 @@ judge_append_only_file() {
     if [ -z "$loaded" ]; then
       [ "$(field aof_base_size "$info")" != 0 ] || { echo nothing; return; }
     else
-      _oldest=$(times_of "$folder/${_name:-appendonlydir}"/* | head -n 1)
+      _oldest=$(times_of_listed "$folder/${_name:-appendonlydir}" | head -n 1)
       [ "${_oldest:-0}" -lt $((started - 1)) ] || { echo nothing; return; }
     fi;;
   esac
   if [ "$size" = 0 ] && [ -n "$_times" ]; then echo "$_times" | tail -n 1; else echo found; fi
 }
 
+# Succeeds if the previous server had unsaved writes that its replicas had too, and has written no snapshot since.
+has_loaded_old_snapshot() {
+  { read -r _run _saved < $UNSAVED_NOTE; } 2> /dev/null && [ "$_run" != "$run" ] || return 1
+  _name=$(config_value dbfilename) || _name=''
+  if [ -n "$_name" ]; then _time=$(times_of "$folder/$_name"); else _time=$(times_of "$folder"/*.rdb | tail -n 1); fi
+  [ -n "$_time" ] && [ "$_time" -le "$_saved" ]
+}
+
+note_unsaved_writes() {
+  case $(field role "$info")/$(field aof_enabled "$info")/$(field connected_slaves "$info")/$(field rdb_changes_since_last_save "$info") in
+  master/0/[1-9]*/[1-9]*) _note="$run $(field rdb_last_save_time "$info")";;
+  *) _note=''; [ -s $UNSAVED_NOTE ] || return 0;;
+  esac
+  { printf '%s' "${_note:+$_note$NEWLINE}" > $UNSAVED_NOTE; } 2> /dev/null || true
+}
+
 judge_start() {
   started=$(start_time) loaded=$(field rdb_last_load_keys_loaded "$info") _expired=$(field rdb_last_load_keys_expired "$info")
-  if [ $((${loaded:-0} + ${_expired:-0})) -gt "$own_keys" ]; then
+  if has_loaded_old_snapshot; then
+    echo outdated
+  elif [ $((${loaded:-0} + ${_expired:-0})) -gt "$own_keys" ]; then
     echo found
   elif [ "$(field aof_enabled "$info")" = 1 ]; then
     judge_append_only_file
@@ -78,8 +105,9 @@ print_identity() {
   [ "$start" = "$noted" ] || { echo "$run $start" > $START_NOTE; } 2> /dev/null || true
   if [ "$start" != found ] && [ "$(field role "$info")" = master ] && ! is_new_shard; then
     echo "created: $run"
-    [ "$start" = nothing ] || echo "emptied: $start"
+    case $start in nothing) ;; outdated) echo 'outdated: yes';; *) echo "emptied: $start";; esac
   fi
+  note_unsaved_writes
   echo "size: $size"
   if { $is_folder_known && ! is_on_volume; } || { [ -z "${KEEPS_DATA:-}" ] && saves_nothing; }; then echo "persistence: none"; fi
 }

@@ -4,6 +4,8 @@
 . ./identity.sh
 . ./certificate.sh
 . ./shortages.sh
+. ./slots.sh
+. ./append-only.sh
 . ../../shared/lasting.sh
 
 print_facts() {
@@ -33,7 +35,11 @@ run_inspection() {
   inspect/*)
     print_facts
     report_client_logins | sed -n '/^ok:/!p'
-    printf '%s\n' "$info" | report_shortages "$folder" | keep_lasting;;
+    {
+      if [ "$(field cluster_enabled "$info")" = 1 ]; then report_slots; fi
+      printf '%s\n' "$info" | report_shortages "$folder"
+    } | keep_lasting
+    [ -z "${KEEPS_DATA:-}" ] || report_missing_append_only_file;;
   *) find_certificate_files; run_certificate_hook;;
   esac
 }

@@ -8,6 +8,8 @@
 
 . ./shortages.sh
 
+. ./slots.sh
+
 run_client() { exec $REDIS_CLI 2>&1; }
 
 # query COMMAND... sets `result` to the lines of the replies. Only errors, of the server or of the client, begin with a capital letter.
@@ -52,10 +54,15 @@ watch() {
 
 # Sets `state` to what `identity` and `inspect` depend on, apart from keys and users.
 read_storage_state() {
+  unsaved_since=''
   query 'info persistence' 'info replication'
   case $result in *loading:1*) exit 0;; esac
   pick aof_enabled aof_rewrite_in_progress aof_rewrite_scheduled role master_link_status master_replid
   state=$value
+  case $result in *aof_enabled:0*role:master*connected_slaves:[1-9]*)
+    pick rdb_last_save_time
+    case $result in *rdb_changes_since_last_save:[1-9]*) unsaved_since=$value;; esac;;
+  esac
   if $has_config; then query 'config get dir' 'config get save'; state=$state$result; fi
   if [ "$mode" = cluster ]; then query 'cluster info'; pick cluster_slots_assigned cluster_known_nodes; state=$state$value; fi
 }
@@ -63,6 +70,7 @@ read_storage_state() {
 # The number of keys changes all the time, so only the other lines are remembered.
 answer_identity() {
   read_storage_state
+  state=$state$unsaved_since
   if [ "$state" != "${identity_state:-}" ]; then
     info=$(cli info)
     identity=$(print_identity) identity_state=$state
@@ -84,6 +92,8 @@ answer_inspect() {
   shortages=$(cli info | report_shortages "$folder")
   case $shortages in *']') leave_to_script; return;; esac
   read_storage_state
+  if [ "$mode" = cluster ]; then state=$state$(report_slots); fi
+  case $state in *'[slots-not-served]'*) leave_to_script; return;; esac
   query 'acl list'
   reply_state "$state$result$shortages"
 }

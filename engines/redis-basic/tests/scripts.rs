@@ -164,3 +164,55 @@ fn the_server_does_not_start_on_a_volume_whose_files_are_half_swapped() {
     pod().file("/data/.guardian-exchange/half-swapped", "").run().fails().says("guardian status").keeps("/data");
     pod().file("/data/.guardian-exchange/id/state", "").run().succeeds();
 }
+
+#[test]
+fn the_check_tells_a_volume_without_any_file_of_redis() {
+    for policy in ["redis-basic", "redis-sentinel"] {
+        let pod = Script::of(policy, "check-data.sh", "init").file("/proc/self/mountinfo", "2 1 8:1 / /data rw - ext4 disk rw\n");
+        let pod = pod.file("/data/conf/redis.conf", "port 6379");
+        pod.run().succeeds();
+        let asking = pod.env("GUARDIAN_EXIT_IF_EMPTY", "75");
+        asking.run().fails();
+        for (file, text) in [("dump.rdb", ""), ("appendonlydir/appendonly.aof.manifest", "file a"), ("db/keys", "REDIS0011")] {
+            asking.clone().file(&format!("/data/{file}"), text).run().succeeds();
+        }
+    }
+}
+
+#[test]
+fn a_cluster_reports_its_shard_and_the_slots_that_have_no_primary() {
+    let node = |slots: &str, served: u32| {
+        format!(
+            r"case $* in
+            *'cluster nodes') echo 'a 10.0.0.1:6379@1 myself,master - 0 0 1 connected{slots}';;
+            *'cluster info') printf 'cluster_state:ok\ncluster_slots_assigned:16384\ncluster_slots_ok:{served}\n';;
+            *config* | *acl*) exit 1;;
+            *) printf 'role:master\ncluster_enabled:1\naof_enabled:1\n';;
+            esac"
+        )
+    };
+    let inspect =
+        |node: &str| script("inspect.sh", "inspect", node).file("/guardian/shortages", "slots-not-served] 1699999900 1699999990");
+    inspect(&node(" 0-5460", 16384)).run().says("primaries: several").says("shard: ").never_says("[slots-not-served]");
+    inspect(&node("", 10923)).run().never_says("shard: ").says("[slots-not-served]");
+    script("preflight.sh", "preflight", &node("", 10923)).run().says("[slots-not-served]").never_says("serves all slots");
+}
+
+#[test]
+fn a_primary_that_has_crashed_with_unsaved_writes_reports_its_old_snapshot() {
+    let server = |changes: u32| {
+        format!(
+            r"case $* in
+            *dir) printf '%s\n' dir /data;;
+            *config*) exit 1;;
+            *) printf 'role:master\ntotal_net_repl_input_bytes:0\nrun_id:new\naof_enabled:0\nconnected_slaves:1\nrdb_last_load_keys_loaded:5\ndb0:keys=5,\n'
+               printf 'rdb_changes_since_last_save:{changes}\nrdb_last_save_time:7\nserver_time_usec:9000000\nuptime_in_seconds:1\n';;
+            esac"
+        )
+    };
+    let identity = |changes| script("inspect.sh", "identity", &server(changes)).file("/data/dump.rdb", "old");
+    let after = |note: &str| identity(0).file("/guardian/redis-unsaved", note).run();
+    after("earlier 9999999999").says("created: new").says("outdated: yes");
+    after("earlier 1").never_says("created:");
+    identity(3).run().never_says("created:").has("/guardian/redis-unsaved", "new 7");
+}

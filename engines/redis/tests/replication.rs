@@ -289,3 +289,18 @@ fn repl_timeout_is_not_changed_during_a_copy_or_if_it_cannot_be_read() {
         pod.run().prints("replica").never_calls("config set");
     }
 }
+
+#[test]
+fn a_primary_whose_name_was_evicted_names_itself_again_with_its_epoch() {
+    let nameless = || role().empty(1).file("/data/guardian-epoch", "3");
+    nameless().replica(0, 1, 3).run().prints("primary 3").has(&fact(1, "primary"), "redis-sts-1");
+    nameless().run().prints("replica").lacks(&fact(1, "primary"));
+}
+
+#[test]
+fn an_adoption_names_only_a_master_that_has_replicas_and_no_name() {
+    let adopt = || script(POLICY, "adopt.sh", "adopt");
+    adopt().empty(1).file(&fact(0, "master"), &host(1)).run().succeeds().has(&fact(1, "primary"), "redis-sts-1");
+    adopt().empty(1).run().succeeds().lacks(&fact(1, "primary"));
+    adopt().master(1, 2, 5).replica(0, 1, 5).run().succeeds().keeps(&server(1));
+}

@@ -78,7 +78,7 @@ impl EmptyCopy<'_> {
         let Sandbox { cluster, namespace, .. } = sandbox;
         cluster.create(namespace, &plan.network_policy).await?;
         if self.tests_isolation {
-            isolation::refuse_if_open(sandbox).await?;
+            isolation::require_isolated(sandbox).await?;
         }
         sandbox.admit_guardian().await?;
         sandbox.create_copy(&plan.objects).await?;

@@ -13,15 +13,18 @@ use crate::plumbing::failure::Failure;
 /// A CA that has not been replaced this long before it expires (or a twelfth of its lifetime, if that is shorter) was probably not renewed.
 const LATE: SignedDuration = SignedDuration::from_hours(24);
 /// The webhooks that the API server must call.
-const MUTATING: [&str; 4] = [
+const MUTATING: [&str; 5] = [
     "statefulsets.stateful-guardian.io",
+    "required-statefulsets.stateful-guardian.io",
     "scales.stateful-guardian.io",
     "services.stateful-guardian.io",
     "volumes.stateful-guardian.io",
 ];
-const VALIDATING: [&str; 6] = [
+const VALIDATING: [&str; 8] = [
     "policies.stateful-guardian.io",
     "guards.stateful-guardian.io",
+    "required-guards.stateful-guardian.io",
+    "required-scales.stateful-guardian.io",
     "evictions.stateful-guardian.io",
     "updates.stateful-guardian.io",
     "namespaces.stateful-guardian.io",

@@ -7,7 +7,7 @@ use std::fmt::Debug;
 use guardian_core::finding::Finding;
 use guardian_core::known::Namespace;
 use guardian_core::policy::Selector;
-use guardian_objects::names::POLICY_WEBHOOK;
+use guardian_objects::names::{POLICY_WEBHOOK, REQUIRED_WEBHOOKS};
 use guardian_objects::{LabelSelector, Object, names};
 use k8s_openapi::api::admissionregistration::v1::{
     MutatingWebhookConfiguration, RuleWithOperations, ValidatingWebhookConfiguration, WebhookClientConfig,
@@ -117,7 +117,8 @@ impl Configurations {
         let others_are_stored = if fails(STATEFUL_SETS) { "" } else { ", and what else is written is not guarded" };
         match refused.as_slice() {
             _ if webhooks.is_empty() || refused == ["policies"] => {
-                "StatefulSets are stored unguarded, and policies are rejected".to_owned()
+                "policies and the requests that can destroy data are refused, and new StatefulSets are stored unguarded"
+                    .to_owned()
             }
             [] => "StatefulSets are stored unguarded, and policies unchecked".to_owned(),
             _ => format!("these requests are refused: {}{others_are_stored}", refused.join(", ")),
@@ -156,7 +157,8 @@ where
 /// What is different from the manifests, and what follows from it, in sentences.
 fn differences(stored: &Webhook, ours: &Webhook, namespaces: &[Namespace]) -> Vec<String> {
     let name = &ours.name;
-    let requests = REQUESTS.iter().find(|(of, _)| of == name).map_or("requests", |(_, requests)| requests);
+    let unlisted = if REQUIRED_WEBHOOKS.contains(&name.as_str()) { "requests that can destroy data" } else { "requests" };
+    let requests = REQUESTS.iter().find(|(of, _)| of == name).map_or(unlisted, |(_, requests)| requests);
     let mut all = Vec::new();
     if stored.failure_policy != ours.failure_policy {
         let so = if stored.failure_policy == FAIL { "refused" } else { "stored unchecked" };
@@ -324,7 +326,10 @@ mod tests {
     fn the_failure_policies_say_what_happens_without_the_webhook() {
         let said = |kind, policy: &str| changed(kind, "failurePolicy", &json!(policy)).without_webhook();
         let (mutating, validating) = ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration");
-        assert_eq!(said(mutating, "Ignore"), "StatefulSets are stored unguarded, and policies are rejected");
+        assert_eq!(
+            said(mutating, "Ignore"),
+            "policies and the requests that can destroy data are refused, and new StatefulSets are stored unguarded"
+        );
         assert_eq!(said(mutating, "Fail"), "these requests are refused: changes of StatefulSets, policies");
         assert_eq!(said(validating, "Ignore"), "StatefulSets are stored unguarded, and policies unchecked");
     }

@@ -56,7 +56,7 @@ impl Changes<'_> {
 
 /// The copy of a StatefulSet, with everything that it needs.
 pub(super) struct Copy {
-    /// The objects, in the order in which they are created.
+    /// The objects, in the order in which they are created. The first one is the NetworkPolicy.
     pub(super) objects: Vec<Object>,
     /// The pod that writes, if the policy has commands for that.
     pub(super) client: Option<Pod>,

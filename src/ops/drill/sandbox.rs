@@ -11,17 +11,32 @@ use super::commands;
 use super::copy::Copy;
 use crate::plumbing::cluster::call;
 use crate::plumbing::failure::Failure;
+use crate::plumbing::isolation;
 use crate::plumbing::sandbox::Sandbox;
 use crate::plumbing::set::Set;
 use crate::plumbing::settled::View;
 
 impl Sandbox {
+    /// Creates the NetworkPolicy of the copy, and tests it. With Secrets, the copy could log in to the systems that its configuration names.
+    pub(super) async fn isolate(&self, copy: &Copy, tests_isolation: bool) -> Result<(), Failure> {
+        let Some(network_policy) = copy.objects.first() else { return Ok(()) };
+        self.cluster.create(&self.namespace, network_policy).await?;
+        if !tests_isolation {
+            Ok(())
+        } else if copy.objects.iter().any(|object| object.kind() == "Secret") {
+            isolation::require_isolated(self).await
+        } else {
+            isolation::warn_unless_isolated(self).await;
+            Ok(())
+        }
+    }
+
     /// Creates the objects of the copy, and its client.
     pub(super) async fn install(&self, copy: &Copy) -> Result<(), Failure> {
         if copy.starts_guarded {
             self.admit_guardian().await?;
         }
-        self.create_copy(&copy.objects).await?;
+        self.create_copy(copy.objects.get(1..).unwrap_or_default()).await?;
         if copy.starts_guarded && guard_status::record(&self.set(copy).await?.object).is_none() {
             let advice = "`guardian lint` checks the manifests, and `guardian check` the installation";
             return Err(format!("the webhook has not guarded StatefulSet {}: {advice}", copy.set()).into());

@@ -93,7 +93,7 @@ impl Migration<'_> {
         let Sandbox { cluster, namespace, .. } = sandbox;
         cluster.create(namespace, &plan.network_policy).await?;
         if self.tests_isolation {
-            isolation::refuse_if_open(sandbox).await?;
+            isolation::require_isolated(sandbox).await?;
         }
         if plan.policy.prepares_data() {
             sandbox.admit_guardian().await?;

@@ -243,6 +243,7 @@ impl Service {
             asks: self.asks(),
             ours: self.ours,
             role: selector.get(names::ROLE).cloned(),
+            is_headless: self.spec.cluster_ip == "None",
             names_pods: spec.cluster_ip == "None" || spec.publish_not_ready_addresses || name == set.service_name(),
             name,
         })

@@ -1,8 +1,9 @@
 //! Pods that start, and whose `init` waits for what only the controller knows.
 
 use guardian_core::lifecycle::Container;
-use guardian_hook::protocol::{FOREVER, GATE};
+use guardian_hook::protocol::{FOREVER, GATE, IF_EMPTY};
 use guardian_objects::names;
+use jiff::Timestamp;
 use serde::Deserialize;
 
 use super::Pod;
@@ -16,9 +17,9 @@ pub(super) struct InitSpec {
 }
 
 impl InitSpec {
-    /// Whether it is the guardian's, and its runner was started with `--wait`.
+    /// Whether it is the guardian's, and its runner was told to wait.
     pub(super) fn waits(&self) -> bool {
-        self.name == names::INIT_HOOK && self.command.iter().any(|argument| argument == "--wait")
+        self.name == names::INIT_HOOK && self.command.iter().any(|argument| argument == "--wait" || argument == IF_EMPTY)
     }
 
     /// Whether it waits for the controller, however long that takes.
@@ -39,6 +40,8 @@ pub struct Starting {
     pub is_running: bool,
     /// Whether an earlier run has failed.
     pub has_failed: bool,
+    /// When the present run began, if it waits only when the volume has no data.
+    pub waits_if_empty: Option<Timestamp>,
 }
 
 impl Pod {
@@ -59,7 +62,7 @@ impl Pod {
 
     /// What has to be known to tell it, until its `init` has succeeded.
     pub fn starting(&self) -> Option<Starting> {
-        self.spec.init_containers.first()?;
+        let spec = self.spec.init_containers.first()?;
         let status = self.status.init_container_statuses.iter().find(|status| status.name == names::INIT_HOOK)?;
         let ended = status.state.terminated.as_ref();
         if ended.is_some_and(|ended| ended.exit_code == 0) {
@@ -71,6 +74,7 @@ impl Pod {
             container_id: status.container_id.clone(),
             is_running: status.state.running.is_some(),
             has_failed: status.restart_count > 0 || ended.is_some(),
+            waits_if_empty: status.observed().running_since.filter(|_| spec.command.iter().any(|argument| argument == IF_EMPTY)),
         })
     }
 }

@@ -5,19 +5,19 @@
 mod templates;
 
 use guardian_objects::gitops::Advice;
-use guardian_objects::{self as objects, Container, PodTemplate, names};
+use guardian_objects::{self as objects, PodTemplate, names};
 use jiff::Timestamp;
 use templates::{Concern, Evidence, Templates};
 
+use super::allowance::Allowance;
 use super::facts::ClusterFacts;
-use super::json::Json;
 use super::review::{Review, Verb};
 use super::stateful_set::StatefulSet;
 use crate::backup::LOAD;
 use crate::backup::steps::BACKUP;
 use crate::exchange;
 use crate::ledger::{SideName, State};
-use crate::policy::{Labels, Policy};
+use crate::policy::Policy;
 
 /// What a request does to the data.
 pub(super) enum DataChange {
@@ -43,10 +43,9 @@ pub(super) fn of(review: &Review<'_>, facts: &ClusterFacts, policy: &Policy, now
     let old_template = template(old)?;
     let new_template = template(new)?;
     let templates = Templates::of(&old_template, &new_template, policy);
-    if templates.containers().any(|(_, after)| is_allowed(new, after)) {
-        return None;
-    }
-    let change = judge(review, facts, policy, (old, new), &templates);
+    let allowance = Allowance::of_change(old, new);
+    let is_allowed = templates.containers().any(|(_, after)| allowance.allows(after.image_tag()));
+    let change = if is_allowed { None } else { judge(review, facts, policy, (old, new), &templates) };
     let change = of_exchange(review, facts, now, &templates, change);
     // Most changes, such as those of the resources, cost no further request.
     let is_affected = change.is_some() || templates.containers().any(|(before, after)| !before.starts_like(after));
@@ -130,7 +129,8 @@ fn judge(
     }
     let set = &new.name();
     let gitops = new.gitops();
-    let allow = Advice { gitops, namespace: &review.namespace, set }.annotate(names::ALLOW_DATA_CHANGE, container.image_tag());
+    let value = Allowance::of_change(old, new).next_value(container.image_tag());
+    let allow = Advice { gitops, namespace: &review.namespace, set }.annotate(names::ALLOW_DATA_CHANGE, &value);
     let revert = if gitops.is_some() { " Revert the change in Git." } else { "" };
     Some(DataChange::Harms(format!(
         "the data of StatefulSet {set} cannot follow this change, so its pods stay as they are: {objection}.{revert} If you have prepared \
@@ -147,12 +147,6 @@ fn last_backup(ledger: Option<&State>) -> String {
         (None, Some(time)) => format!("The last backup is of {time:.0}"),
         (None, None) => "The guardian knows no backup".to_owned(),
     }
-}
-
-/// Whether the StatefulSet or its pod template has the annotation for the image of this container.
-pub(super) fn is_allowed(set: StatefulSet<'_>, container: &Container) -> bool {
-    let allows = |all: Option<Json<'_>>| all.value_of(names::ALLOW_DATA_CHANGE).is_some_and(|tag| tag == container.image_tag());
-    allows(set.annotations()) || allows(set.pod_annotations())
 }
 
 fn template(set: StatefulSet<'_>) -> Option<PodTemplate> {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
-use guardian_objects::{PodTemplate, names};
+use guardian_objects::{Object, PodTemplate, StatefulSet, names};
 use jiff::{SignedDuration, Timestamp};
 
 use super::limits::Limits;
@@ -59,7 +59,9 @@ pub struct ClusterFacts {
     pub ledger: Option<Arc<State>>,
     /// The names of the volume and of the StatefulSet for which the request's PVC is created, if they were looked up.
     pub claimant: Option<(String, String)>,
-    /// What is beside the StatefulSet that the request creates, if that was looked up.
+    /// The ConfigMaps that configure the request's StatefulSet, if they were looked up.
+    pub config_maps: Option<Arc<[Object]>>,
+    /// What is beside the StatefulSet that the request creates or deletes, if that was looked up.
     pub surroundings: Option<Surroundings>,
     /// The StatefulSets whose ledgers protect the request's namespace, if they were looked up.
     pub protecting: Option<Vec<String>>,
@@ -88,8 +90,8 @@ pub struct StoredObject {
     pub guarded: bool,
     /// The containers of a StatefulSet as JSON, unless it is guarded. They show which database it runs.
     pub unguarded_containers: Option<String>,
-    /// What is lost when a StatefulSet is scaled to zero.
-    pub lost_at_zero: Option<String>,
+    /// A StatefulSet that was fetched, without its status.
+    pub whole: Option<Arc<StatefulSet>>,
 }
 
 /// A ControllerRevision of a StatefulSet.

@@ -1,4 +1,4 @@
-//! Guards: denies scale-ins and deletions that the policy forbids, and changes that the data cannot follow.
+//! Guards: denies the scaling and the deletions that the policy forbids or that would lose data, and changes that the data cannot follow.
 //!
 //! Only the stored object counts, so that a request cannot bypass a guard by removing the label that selects the policy. The
 //! exception is the hold, which is also read from the new object: a user who may write it there could have written it before.
@@ -6,17 +6,19 @@
 use std::collections::BTreeMap;
 
 use guardian_objects::gitops::Advice;
-use guardian_objects::names;
-use guardian_objects::retention::{self, WHEN_DELETED, deletes_claims};
+use guardian_objects::retention::{WHEN_DELETED, deletes_claims};
+use guardian_objects::{StatefulSet, names};
 use jiff::Timestamp;
 
 use super::data_change::{self, DataChange};
 use super::facts::{ClusterFacts, StoredObject};
 use super::object::Object;
+use super::refusal::Refusal;
 use super::review::{Review, Verb};
+use super::scaling::Scaling;
 use super::shape::ShapeError;
 use super::verdict::{Decision, Question, Reason, Verdict};
-use super::{blocked_start, fit, protection, recreation};
+use super::{blocked_start, deletion, fit, protection, recreation};
 use crate::policy::opt_out::is_out;
 use crate::policy::{Deletion, Labels, Policy};
 
@@ -43,15 +45,22 @@ pub(super) fn judge(review: &Review<'_>, facts: &ClusterFacts, now: Timestamp) -
         // The webhook fails open: the API server validates what cannot be read here.
         Err(error) => return Verdict::untouched(Reason::Unreadable).warn(format!("not checked against the policy: {error}")),
     };
-    let verdict = request.judge(review, facts);
+    let verdict = request.judge(review, facts, now);
     let may_lose_claims = request.loses_claims && matches!(verdict.reason, Reason::NothingToGuard | Reason::NoPolicy);
     let verdict = match may_lose_claims.then(|| protection::owner_of_claims(review, facts)) {
         Some(denied) if denied.decision != Decision::Allowed => denied,
-        Some(Verdict { question: question @ Some(_), .. }) => Verdict { question, ..verdict },
+        Some(Verdict { question: question @ Some(_), .. }) if facts.protecting.is_none() || verdict.question.is_none() => {
+            Verdict { question, ..verdict }
+        }
         _ => verdict,
     };
     let for_data = (verdict.decision == Decision::Allowed).then(|| request.judge_template(review, facts, now)).flatten();
-    let mut verdict = for_data.unwrap_or(verdict);
+    let mut verdict = match for_data {
+        Some(for_data) if for_data.decision == Decision::Allowed => {
+            Verdict { question: for_data.question.clone().or(verdict.question), ..for_data }
+        }
+        for_data => for_data.unwrap_or(verdict),
+    };
     // Switching a guard on or off is always recorded, whatever the decision.
     verdict.changes = request.switches();
     if verdict.reason == Reason::NothingToGuard && !verdict.changes.is_empty() {
@@ -107,9 +116,7 @@ impl Request {
         let old = review.old_set()?.ok_or(GuardError::NoObject)?;
         let name = old.name().into_owned();
         if review.verb == Verb::Delete {
-            let loses_claims = review
-                .parsed::<guardian_objects::StatefulSet>("oldObject")?
-                .is_some_and(|set| deletes_claims(&set, WHEN_DELETED));
+            let loses_claims = review.parsed::<StatefulSet>("oldObject")?.is_some_and(|set| deletes_claims(&set, WHEN_DELETED));
             return Ok(Self {
                 name,
                 act: Act::Delete,
@@ -136,8 +143,11 @@ impl Request {
         })
     }
 
-    fn judge(&self, review: &Review<'_>, facts: &ClusterFacts) -> Verdict {
-        if matches!(self.act, Act::Scale { from, to } if to >= from) && !self.renumbers {
+    fn judge(&self, review: &Review<'_>, facts: &ClusterFacts, now: Timestamp) -> Verdict {
+        let has_basic_policy =
+            || facts.policies.get(review.namespace.as_ref()).is_some_and(|all| all.values().any(|policy| policy.is_basic()));
+        let is_harmless = |from, to| to == from || to > from && (from == 0 || !has_basic_policy());
+        if matches!(self.act, Act::Scale { from, to } if is_harmless(from, to)) && !self.renumbers {
             return Verdict::untouched(Reason::NothingToGuard);
         }
         let stored = match self.stored.as_ref().map_or_else(|| facts.set(&review.namespace, &self.name), Ok) {
@@ -165,18 +175,43 @@ impl Request {
         if fit::is_kept_out(policy, stored) {
             return Verdict::untouched(Reason::NoPolicy);
         }
-        let mut verdict = match self.denial(policy, stored, review) {
-            Some(denial) => self.deny(denial, stored, facts.namespaces.get(review.namespace.as_ref())),
-            None if self.loses_claims => Verdict::untouched(Reason::NothingToGuard).warn(format!(
-                "Kubernetes deletes the PVCs of StatefulSet {} with their data, because `{}.{}` is Delete",
-                self.name,
-                retention::POLICY.join("."),
-                WHEN_DELETED
-            )),
+        let namespace = facts.namespaces.get(review.namespace.as_ref());
+        let by_policy = self.denial(policy, stored, review).map(|(reason, message)| Refusal::Deny(reason, message));
+        let mut verdict = match by_policy.or_else(|| self.loss(policy, stored, review, facts, now).err()) {
+            Some(Refusal::Deny(Reason::DeletesData, _)) if namespace.is_some_and(|it| deletion::is_allowed(&it.annotations)) => {
+                Verdict::untouched(Reason::NothingToGuard)
+            }
+            Some(Refusal::Deny(reason, message)) => self.deny((reason, message), stored, namespace),
+            // The selector of the pods comes with the stored StatefulSet.
+            Some(Refusal::Ask(question @ Question::Members(_))) => {
+                let asked = facts.set(&review.namespace, &self.name).map_or_else(|unknown| unknown.question, |_| Some(question));
+                Verdict { question: asked, ..Verdict::untouched(Reason::NothingToGuard) }
+            }
+            Some(Refusal::Ask(question)) => Verdict { question: Some(question), ..Verdict::untouched(Reason::NothingToGuard) },
             None => Verdict::untouched(Reason::NothingToGuard),
         };
         verdict.policy = Some(policy.version());
         verdict
+    }
+
+    /// Checks for the losses that no key of the policy has to name.
+    fn loss(
+        &self,
+        policy: &Policy,
+        stored: &StoredObject,
+        review: &Review<'_>,
+        facts: &ClusterFacts,
+        now: Timestamp,
+    ) -> Result<(), Refusal> {
+        let namespace = review.namespace.as_ref();
+        let parsed = |field| review.parsed::<StatefulSet>(field).ok().flatten();
+        let Act::Scale { from, to } = self.act else {
+            return parsed("oldObject").map_or(Ok(()), |set| deletion::check(&set, namespace, policy, facts, now));
+        };
+        let set = if review.subresource.is_some() { stored.whole.as_deref().cloned() } else { parsed("object") };
+        let (Some(mut set), Ok(from), Ok(to)) = (set, u32::try_from(from), u32::try_from(to)) else { return Ok(()) };
+        set.declared_replicas_mut().set(to);
+        Scaling { set: &set, from, namespace, policy, facts }.check()
     }
 
     /// The verdict about a template that may not fit the data, that would stop all pods at once, or whose pods would not start.
@@ -239,8 +274,7 @@ impl Request {
                 })
             }
             Act::Delete => {
-                let allowed = stored.annotations.get(names::ALLOW_DELETION).is_some_and(|allow| allow == "true");
-                (policy.protect.deletion == Deletion::Deny && !allowed).then(|| {
+                (policy.protect.deletion == Deletion::Deny && !deletion::is_allowed(&stored.annotations)).then(|| {
                     let gitops = review.old_object().ok().flatten().and_then(Object::gitops);
                     let annotate = Advice { gitops, namespace: &review.namespace, set }.annotate_for_now(names::ALLOW_DELETION, "true");
                     let message = format!(

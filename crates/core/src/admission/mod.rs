@@ -18,7 +18,10 @@
 //! | `plan`, `record`, `template`, `strip` | what is written into a template, the record of that, how it is told from the user's part, and the user's part alone |
 //! | `delay` | requests that wait: evictions, scale-ins, updates |
 //! | `guard`, `validate`, `serving` | scale-ins and deletions that a policy denies, policies themselves, and selectors of Services |
-//! | `data_change` | a version, a data folder or a setting that the data cannot follow |
+//! | `refusal` | what a guard answers: a denial, or the question that comes first |
+//! | `scaling`, `deletion` | numbers of replicas and deletions that would lose data, a shard or the majority |
+//! | `data_change`, `allowance` | a version, a data folder or a setting that the data cannot follow, and the annotation that allows it once |
+//! | `durability` | a Redis under a full policy that would lose replicated writes in a crash |
 //! | `blocked_start` | an image in which the `init` of a full policy cannot run |
 //! | `successor` | a new StatefulSet that would start empty beside the data of its predecessor |
 //! | `protection` | deletions of a protected namespace, and of its PVCs |
@@ -27,10 +30,13 @@
 //! | `json`, `shape`, `digest` | JSON that is read in place: its values, their types, and a digest of them |
 //! | `tree`, `editor`, `patch` | JSON that is edited, and the patch that comes of it |
 
+mod allowance;
 mod blocked_start;
 mod data_change;
 mod delay;
+mod deletion;
 mod digest;
+mod durability;
 mod edit;
 mod editor;
 mod edits;
@@ -48,8 +54,10 @@ mod plan;
 mod protection;
 mod record;
 mod recreation;
+mod refusal;
 mod review;
 mod rewrite;
+mod scaling;
 mod schedules;
 mod serving;
 mod shape;
@@ -64,6 +72,7 @@ mod validate;
 mod verdict;
 mod volumes;
 
+pub(crate) use allowance::allowed_tag;
 pub(crate) use delay::STATEFUL_SET_CONTROLLER;
 pub use delay::{HAND_OVER, sync_lease, unrecorded};
 pub use edit::{Edit, EditAction, Edits};
@@ -129,9 +138,12 @@ pub fn validate(review: &Review<'_>, facts: &ClusterFacts, now: Timestamp) -> Ve
         ("apps/v1/StatefulSet", "", Verb::Update | Verb::Delete) | ("autoscaling/v1/Scale", "scale", Verb::Update)
             if of_a_set =>
         {
-            delay::warn_of_delay(review, facts, now, guard::judge(review, facts, now))
+            let verdict = durability::or_denied(review, facts, guard::judge(review, facts, now));
+            delay::warn_of_delay(review, facts, now, verdict)
         }
-        ("apps/v1/StatefulSet", "", Verb::Create) if of_a_set => successor::judge(review, facts),
+        ("apps/v1/StatefulSet", "", Verb::Create) if of_a_set => {
+            durability::or_denied(review, facts, successor::judge(review, facts))
+        }
         // Requests in older API versions arrive converted.
         ("policy/v1/Eviction", "eviction", Verb::Create) if of_a_pod => delay::evict(review, facts, now),
         ("v1/Pod", "", Verb::Delete) if of_a_pod => delay::delete_pod(review, facts, now),

@@ -6,6 +6,7 @@
 use guardian_objects::names;
 use serde_json::Value;
 
+use super::allowance::Allowance;
 use super::editor::PatchBuilder;
 use super::facts::{ClusterFacts, Settings};
 use super::json::Json;
@@ -47,25 +48,39 @@ pub(super) fn rewrite(
     let new = View::Original(template);
     let new_record = record(new);
     let mut merged = None;
+    let mut used_allowance = None;
     if let Some(Before::Stored(old) | Before::Carried(old)) = before {
         shape::template(old)?;
         let old_record = record(View::Original(old));
         if let Some(verdict) = stays((new, new_record.as_ref()), (old, old_record.as_ref())) {
             return Ok(verdict);
         }
+        used_allowance = old_record.as_ref().and_then(|record| record.allowed.clone());
         merged = old_record.filter(|_| matches!(before, Some(Before::Stored(_))));
     }
     let record = new_record.as_ref().or(merged.as_ref());
     let mut user = strip(new, record);
     keep_periods(&mut user, new, record, set);
     let limits = facts.limits.get(namespace);
+    let allowance = &Allowance::of(set, used_allowance);
     let context = |policy| {
         let agent = Agent::of(new, record, policy);
         let init_resources =
             items(new, "initContainers").find(|init| is_named(*init, names::INIT)).and_then(|init| init.get("resources"));
         let class = new.get("spec").and_then(|spec| spec.get("priorityClassName")?.as_str());
         let has_default_priority = class.is_some_and(|class| class == names::PRIORITY_CLASS);
-        Context { template: user.view(), set, policy, limits, agent, init_resources, has_default_priority, facts, settings }
+        Context {
+            template: user.view(),
+            set,
+            policy,
+            limits,
+            agent,
+            init_resources,
+            has_default_priority,
+            allowance,
+            facts,
+            settings,
+        }
     };
     let plan = policy.map(|policy| plan::make(&context(policy)));
     if let Some(present) = &new_record

@@ -34,6 +34,9 @@ pub struct InjectionRecord<'a> {
     /// Whether the label [`names::SERVING`] was written.
     #[serde(default)]
     pub(super) serving: bool,
+    /// The value of [`names::ALLOW_DATA_CHANGE`] that this template or an earlier one has used up.
+    #[serde(default)]
+    pub(crate) allowed: Option<String>,
 }
 
 pub(super) type Scalars<'a> = BTreeMap<ScalarPath, Scalar<'a>>;
@@ -138,7 +141,12 @@ impl InjectionRecord<'_> {
             }
             out.push('}');
         }
-        out.push_str(if self.serving { r#"},\"serving\":true}""# } else { r#"}}""# });
+        out.push('}');
+        if let Some(allowed) = &self.allowed {
+            out.push_str(r#",\"allowed\":"#);
+            push_escaped(&tree::json(allowed), &mut out);
+        }
+        out.push_str(if self.serving { r#",\"serving\":true}""# } else { r#"}""# });
         Tree::text(out)
     }
 }

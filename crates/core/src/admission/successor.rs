@@ -1,16 +1,19 @@
-//! Denies a new StatefulSet that would start empty beside the PVCs of its predecessor, and warns while that still exists.
+//! Denies a new StatefulSet that would start empty beside the PVCs of its predecessor, or take the clients of one that still exists.
 
 use guardian_objects::{StatefulSet, names};
 
 use super::facts::ClusterFacts;
-use super::review::Review;
+use super::review::{Review, Verb};
 use super::verdict::{Question, Reason, Verdict};
 use crate::recognition::Footprint;
 use crate::succession::{Predecessor, predecessors};
 
-/// The footprint of the StatefulSet that a request creates.
+/// The footprint of the StatefulSet that a request creates or deletes.
 #[must_use]
 pub fn footprint(review: &Review<'_>) -> Option<Footprint> {
+    if review.verb == Verb::Delete {
+        return Some(Footprint::of(&review.parsed::<StatefulSet>("oldObject").ok()??));
+    }
     // The API server has already set the time of its creation.
     Some(Footprint::of(&review.parsed::<StatefulSet>("object").ok()??).unstored())
 }
@@ -26,8 +29,8 @@ pub(super) fn judge(review: &Review<'_>, facts: &ClusterFacts) -> Verdict {
     }
     let (overridden, others): (Vec<_>, Vec<_>) =
         predecessors(&set, around).into_iter().partition(|old| set.allowed.contains(old.name));
-    let gone: Vec<&Predecessor<'_>> = others.iter().filter(|old| !old.exists).collect();
-    let Some(old) = gone.first() else {
+    let replaced: Vec<&Predecessor<'_>> = others.iter().filter(|old| !old.exists || old.shares_clients_with(&set)).collect();
+    let Some(old) = replaced.first() else {
         return match others.first() {
             Some(old) => allowed.warn(format!(
                 "this StatefulSet starts empty. If it replaces {}, the data stays behind on {}: see docs/data.md",
@@ -38,14 +41,18 @@ pub(super) fn judge(review: &Review<'_>, facts: &ClusterFacts) -> Verdict {
             None => Verdict { changes: vec!["allow-empty-start"], ..Verdict::untouched(Reason::SwitchChanged) },
         };
     };
-    let all: Vec<&str> = gone.iter().copied().chain(&overridden).map(|old| old.name).collect();
+    let all: Vec<&str> = replaced.iter().copied().chain(&overridden).map(|old| old.name).collect();
+    let (danger, rollback) = if old.exists {
+        let danger = format!("and take clients of StatefulSet {}, whose data is on {}", old.name, old.claims());
+        (danger, " If other objects have changed already, roll the release back, for example with `helm rollback`.")
+    } else {
+        (format!("while the data of the deleted StatefulSet {} is still on {}", old.name, old.claims()), "")
+    };
     let message = format!(
-        "StatefulSet {} would start empty, while the data of the deleted StatefulSet {} is still on {}. To keep that data, go back to the \
+        "StatefulSet {} would start empty, {danger}.{rollback} To keep that data, go back to the \
          previous names of the StatefulSet and its volumeClaimTemplates, or mount the old PVC, as many charts do with `existingClaim`. `guardian migrate` moves the data \
          while the old StatefulSet runs. To start empty, for example before a restore, give the new StatefulSet or its pod template the annotation {}={}. docs/data.md explains these ways",
         set.name,
-        old.name,
-        old.claims(),
         names::ALLOW_EMPTY_START,
         all.join(",")
     );

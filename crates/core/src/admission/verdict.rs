@@ -110,7 +110,9 @@ pub enum Question {
     Revisions,
     /// What does the ledger of the StatefulSet with this name say?
     Ledger(String),
-    /// Which StatefulSets, PVCs and ledgers are beside the StatefulSet that the request creates?
+    /// What is in the ConfigMaps with these names, which configure the request's StatefulSet?
+    ConfigMaps(Vec<String>),
+    /// Which StatefulSets, PVCs and ledgers are beside the StatefulSet that the request creates or deletes?
     Surroundings,
     /// Which ledgers protect the request's namespace from deletion?
     Protection,
@@ -173,7 +175,7 @@ pub enum Reason {
     InvalidPolicy,
     /// A policy by a user who may not run commands in the pods of its namespace.
     NotApproved,
-    /// A policy that could not be checked in time, such as for its author's permission.
+    /// A policy, or a request that can destroy data, could not be checked in time.
     NotAnswered,
     /// A policy whose approval could not be recorded.
     NotRecorded,
@@ -199,7 +201,17 @@ pub enum Reason {
     DeletionDenied,
     /// The new pod template has a version or a data folder that the data cannot follow.
     DataCannotFollow,
-    /// A new StatefulSet would start empty beside the PVCs of its predecessor.
+    /// Kubernetes would delete the PVCs with the only copy of the data.
+    DeletesData,
+    /// A scale-in would leave no majority of the members.
+    LosesMajority,
+    /// A scale-in would remove a pod that has its own part of the data.
+    LosesShard,
+    /// A scale-out would put a separate, empty database behind the Service.
+    SplitsData,
+    /// A crash of the Redis would lose writes that its replicas have.
+    CrashLosesWrites,
+    /// A new StatefulSet would start empty in the place of its predecessor, or that would be deleted while its successor is empty.
     EmptySuccessor,
     /// The update strategy `Recreate` would stop all pods at once, although the policy updates them one at a time.
     StopsAllPods,

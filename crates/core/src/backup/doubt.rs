@@ -114,6 +114,11 @@ impl State {
             self.content.incomplete.as_ref().map(|load| format!("the restore of backup {} has not succeeded", load.backup));
         let doubt = self.content.suspicion.as_ref().map(|suspicion| suspicion.why.clone()).or(incomplete);
         self.content.accept();
+        let is_held = self.holds.iter().any(|hold| hold.reason == crate::reason::Hold::EmptyPrimary.as_str());
+        if is_held {
+            self.data.empty_start_allowed = Some(present.time);
+            return Some("the primary has no data. It starts empty now, and its replicas may copy that".to_owned());
+        }
         if self.data.loss.is_none() {
             return doubt;
         }

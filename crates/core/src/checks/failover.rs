@@ -3,7 +3,7 @@
 use super::objects::{Finding, Guarded};
 use super::rule::{FAILOVER_IMPOSSIBLE, FAILOVER_WEAK, SECOND_FAILOVER};
 use crate::policy::{Loss, Policy, TakeOver};
-use crate::recognition::{Arrangement, Database};
+use crate::recognition::{Arrangement, Database, TURN_ON_APPEND_ONLY};
 
 const STANDBYS: &str = "synchronous_standby_names";
 const MIN_REPLICAS: &str = "min-replicas-to-write";
@@ -63,18 +63,13 @@ fn decider(set: &Guarded<'_>, words: &str) -> Option<&'static str> {
 /// Settings without which a failover of Redis loses more. They can be in any file, so nothing is said while one is missing.
 fn redis(set: &Guarded<'_>) -> Vec<String> {
     let Some(found) = set.recognised().filter(|found| found.settings.is_complete()) else { return Vec::new() };
-    let lacks = [
-        (
-            MIN_REPLICAS,
-            "lacks min-replicas-to-write, so no replica is promoted after the loss of a node until that node is tainted out-of-service",
-        ),
-        (
-            "appendonly yes",
-            "lacks `appendonly yes`, so a crashed primary can return with its last snapshot, and the replicas copy that. If the pods have data, \
-             run `CONFIG SET appendonly yes` in each of them before you change the configuration, or they restart empty",
-        ),
-    ];
-    lacks.into_iter().filter(|(setting, _)| !found.settings.says(setting)).map(|(_, what)| what.to_owned()).collect()
+    let lacks = "lacks min-replicas-to-write, so no replica is promoted after the loss of a node until that node is tainted out-of-service";
+    let mut warnings = Vec::from_iter((!found.settings.says(MIN_REPLICAS)).then(|| lacks.to_owned()));
+    // For a built-in policy, that is an error.
+    if !found.settings.says("appendonly yes") && !set.policy.is_some_and(Policy::needs_append_only_file) {
+        warnings.push(format!("lacks `appendonly yes`, so a crashed primary can return with its last snapshot, and the replicas copy that. {TURN_ON_APPEND_ONLY}"));
+    }
+    warnings
 }
 
 /// The setting has to be on the command line: a reload can empty it in a file, which acknowledges every commit that waits.

@@ -141,7 +141,8 @@ impl<'a> Guarded<'a> {
         self.near(|near| &near.sets, &self.objects.sets).map(|(at, set)| Self::new(at, set, self.objects))
     }
 
-    fn around(&self) -> Vec<&'a Object> {
+    /// The objects that can matter for it.
+    pub(crate) fn around(&self) -> Vec<&'a Object> {
         let sets = self.near(|near| &near.sets, &self.objects.sets);
         let others = self.near(|near| &near.others, &self.objects.others);
         sets.map(|(_, set)| &**set).chain(others.map(|(_, other)| other)).collect()

@@ -198,6 +198,16 @@ rules! {
         "With persistentVolumeClaimRetentionPolicy, Kubernetes deletes PVCs together with the StatefulSet, or with the pods that a \
          scale-in removes. Their data is lost."
         "Set whenDeleted and whenScaled to Retain, unless the data can be restored from elsewhere."
+    CRASH_LOSES_WRITES "crash-loses-writes" Error
+        "Without an append-only file, a crashed Redis returns with its last snapshot, and its replicas copy that. So the webhook refuses \
+         this StatefulSet under a full policy."
+        "Turn on `appendonly`, use redis-basic, or write `cache: true` in the policy."
+    SEPARATE_DATABASES "separate-databases" Warning
+        "Each pod has its own data, so a client sees other data with each connection."
+        "Run a single pod, or set up replication. If the pods are shards that clients address by name, make the Service headless."
+    SERVICE_LEADS_TO_REPLICA "service-leads-to-replica" Warning
+        "A replica refuses writes, so some of the writes through this Service fail."
+        "Add stateful-guardian.io/role: primary to the selector of the Service for writers."
     FIRST_POD_LEADS "first-pod-leads" Warning
         "The first pod may be on a new volume, or a replica since another pod was promoted. Copying from it can lose newer data."
         "Follow GUARDIAN_PRIMARY, or ask the other pods who the primary is."

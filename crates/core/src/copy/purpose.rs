@@ -43,7 +43,7 @@ pub(super) struct Rules {
     pub(super) may_call_api_server: bool,
     /// Who may connect to its pods.
     pub(super) callers: Callers,
-    /// Whether the caller tests that NetworkPolicies are enforced. If they are not, a proof ends, and a drill warns. Without a test, there is always a warning.
+    /// Whether the caller tests that NetworkPolicies are enforced. If that is not shown, no copy with Secrets starts. Without a test, there is always a warning.
     pub(super) tests_isolation: bool,
 }
 

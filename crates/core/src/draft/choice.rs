@@ -44,7 +44,8 @@ fn doubt(full: &'static Engine, found: &Recognised<'_>, objects: &Objects<'_>) -
     if objects.has_pods() && !has_full_policy(objects.set) {
         return Some("The pods are running and may have different data, so this policy does not connect them.".to_owned());
     }
-    (!short::fits(full, objects))
+    let is_wanted = !full.card.frozen || has_full_policy(objects.set);
+    (!is_wanted || !short::fits(full, objects))
         .then(|| "Nothing in the manifests is seen to make the pods a cluster, and this policy does not either.".to_owned())
 }
 

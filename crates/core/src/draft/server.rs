@@ -78,13 +78,13 @@ impl<'s> Server<'s> {
     }
 }
 
-/// The volumeClaimTemplates that a container mounts, in their order, and then its other PVCs.
+/// The volumeClaimTemplates that a container mounts, in their order, and then its other persistent volumes.
 fn volumes<'s>(set: &'s StatefulSet, container: &'s Container) -> Vec<Volume<'s>> {
     let claims = set.claim_templates().iter().map(|claim| claim.name());
-    let others = set.pod_spec().volumes().iter().filter(|volume| volume.persistent_volume_claim().is_some());
+    let others = set.pod_spec().volumes().iter().filter(|volume| crate::persistence::outlives_pod(volume));
     let claims = claims.chain(others.map(guardian_objects::Volume::name));
     let mounted = |name| {
-        let mount = container.mounts().iter().find(|mount| mount.volume() == name)?;
+        let mount = container.mounts().iter().find(|mount| mount.volume() == name && !mount.is_read_only())?;
         Some(Volume { name, path: mount.path() })
     };
     claims.filter_map(mounted).collect()

@@ -14,6 +14,9 @@ impl SetSummary {
         let crashing = self.pods.iter().find(|pod| keeps_crashing(pod))?;
         let namespace = &self.namespace.name;
         if state.data.has_only_replicas || self.pods.iter().any(|pod| pod.ready && pod.is_primary()) {
+            if let Some(remedy) = self.remedies.and_then(|remedies| remedies.lost_member.as_ref()) {
+                return Some(format!("if the files of {} are lost or damaged, {remedy}", crashing.name));
+            }
             let command = replace_command(namespace, self.name(), &crashing.name);
             return Some(format!("if the files of {} are damaged, `{command}` lets it copy the data again", crashing.name));
         }

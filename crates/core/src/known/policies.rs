@@ -8,7 +8,8 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use crate::admission::ClusterFacts;
 use crate::backup::LOAD;
 use crate::backup::loading::REPLACE_VARIABLE;
-use crate::policy::{self, Approvals, Outdated, Policy, Target};
+use crate::policy::{self, Approvals, Outdated, Policy, Remedies, Target};
+use crate::recognition::Database;
 use crate::role::USUAL_PRIMARY;
 
 /// The policies of a namespace.
@@ -58,6 +59,12 @@ impl Policies {
     /// Says that the policy in force runs a text of an earlier release, and what to do.
     pub(super) fn outdated(&self, namespace: &str, policy: &str) -> Option<Outdated> {
         self.facts.policies.get(namespace)?.get(policy)?.outdated()
+    }
+
+    /// What a person has to do for the database of the policy in force, if that leaves the cluster to the chart.
+    pub(super) fn remedies(&self, namespace: &str, policy: &str) -> Option<&'static Remedies> {
+        let engine = self.facts.policies.get(namespace)?.get(policy)?.engine().filter(|engine| engine.is_basic())?;
+        Some(&Database::of_engine(engine.name)?.description.remedies)
     }
 
     /// A warning if several policies in force select this StatefulSet.

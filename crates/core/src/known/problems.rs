@@ -42,7 +42,7 @@ impl SetSummary {
         all.extend(self.outdated_policy().into_iter().chain(self.harmful_hook()));
         all.extend(self.overdue_backups(now));
         all.extend(self.ledger_error().map(|error| Problem::quoting(Kind::LedgerUnreadable, error)));
-        all.extend(self.missing_guard());
+        all.extend(self.missing_guard().into_iter().chain(self.deleted_policy()));
         for problem in all.iter_mut().filter(|problem| problem.done.is_none()) {
             problem.done = self.last_repair(problem, now);
         }
@@ -125,6 +125,15 @@ impl SetSummary {
         Some(Problem::quoting(Kind::NotGuarded, self.because()).with_facts(facts))
     }
 
+    /// Nothing but its policy chooses the primary of such a StatefulSet.
+    fn deleted_policy(&self) -> Option<Problem> {
+        let is_deleted = self.guard.state == State::Leaving && !self.is_unguarded && self.object.replicas() > 0;
+        let policy = self.policy().filter(|_| is_deleted && self.needs_failover)?;
+        let remedy = format!("Apply that policy again, or run `guardian unguard -n {} {}`", self.namespace.name, self.name());
+        let facts = format!("Policy {policy} no longer applies to it, so nothing chooses its primary");
+        Some(Problem::quoting(Kind::PolicyDeleted, format!("{facts}. {remedy}")).with_facts(&facts).with_remedy(&remedy))
+    }
+
     fn outdated_policy(&self) -> Option<Problem> {
         let outdated = self.outdated_policy.as_ref()?;
         Some(Problem::quoting(Kind::PolicyOutdated, outdated.to_string()))
@@ -201,7 +210,7 @@ impl SetSummary {
             Allowance::OfTemplate => "remove it from the pod template".to_owned(),
         };
         Some(format!(
-            "the annotation {key} switches off the checks of the data for the running image. If the change is done, {remedy}"
+            "the annotation {key} would let the next change of the template pass the checks of the data. If none is planned, {remedy}"
         ))
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use guardian_hook::protocol::GATE;
 use guardian_objects::gitops::{Advice, GitOps};
 use guardian_objects::{Object, StatefulSet, names};
 use jiff::Timestamp;
@@ -12,11 +13,12 @@ use super::ledger::StoredLedger;
 use super::namespace::Namespace;
 use super::pod::PodSummary;
 use super::policies::Policies;
+use crate::admission::allowed_tag;
 use crate::backup::postgres::placeholder::Restoring;
 use crate::copy::FirstPod;
 use crate::guard_status::{GuardStatus, State};
 use crate::ledger::{Hold, Record, Snapshot};
-use crate::policy::{Outdated, Target};
+use crate::policy::{Outdated, Remedies, Target};
 
 /// What `guardian status`, the notifications and the dashboard show of a StatefulSet.
 #[derive(Clone, Debug)]
@@ -49,6 +51,10 @@ pub struct SetSummary {
     pub(super) takes_restored_files: bool,
     /// Whether `restore dump` refuses `--replace` with its policy.
     pub(super) cannot_replace: bool,
+    /// The advice that is particular to its database.
+    pub(super) remedies: Option<&'static Remedies>,
+    /// Whether its template is that of a policy which chooses the primary.
+    pub(super) needs_failover: bool,
     /// Why its policy gets no fixes.
     pub(super) outdated_policy: Option<Outdated>,
     /// The restore to a moment that has begun, and has not ended.
@@ -73,10 +79,13 @@ pub(super) enum Allowance {
 }
 
 impl Allowance {
-    /// With another tag, the annotation has no effect, or is meant for a change that is still to come.
+    /// Once it is used up, the annotation has no effect. With another tag, it is meant for a change that is still to come.
     fn of(set: &StatefulSet) -> Option<Self> {
-        let is_used = |tag: &str| set.pod_spec().containers().iter().any(|container| container.image_tag() == tag);
-        let is_in = |place: &Object| place.annotation(names::ALLOW_DATA_CHANGE).is_some_and(is_used);
+        let used = crate::guard_status::record(set).and_then(|record| record.allowed);
+        let has_tag =
+            |value: &str| set.pod_spec().containers().iter().any(|container| container.image_tag() == allowed_tag(value));
+        let is_open = |value: &str| has_tag(value) && used.as_deref() != Some(value);
+        let is_in = |place: &Object| place.annotation(names::ALLOW_DATA_CHANGE).is_some_and(is_open);
         if is_in(set) { Some(Self::OfSet) } else { is_in(set.template()).then_some(Self::OfTemplate) }
     }
 }
@@ -124,6 +133,12 @@ impl SetSummary {
             updated: policy.and_then(|policy| policies.updated(&namespace.name, policy)),
             cannot_replace: policy.is_some_and(|policy| policies.cannot_replace(&namespace.name, policy)),
             outdated_policy: policy.and_then(|policy| policies.outdated(&namespace.name, policy)),
+            remedies: policy.and_then(|policy| policies.remedies(&namespace.name, policy)),
+            needs_failover: set
+                .pod_spec()
+                .init_containers()
+                .iter()
+                .any(|init| init.name() == names::INIT_HOOK && init.command().contains(&GATE)),
             suits_guard: policy.is_some_and(|policy| policies.suits_guard(&namespace.name, policy)),
             pods: pods.get(set.uid()).cloned().unwrap_or_default(),
             claim_templates: set.claim_templates().iter().map(|template| template.name().to_owned()).collect(),

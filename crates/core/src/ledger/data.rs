@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::{Home, Record, Rest, Succession, Verdict};
+use super::{Home, Record, Rest, State, Succession, Topology, Verdict};
 
 /// What the controller has seen of the data.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -50,6 +50,12 @@ pub struct KnownData {
     /// The StatefulSets whose place this one has taken.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub succession: Option<Succession>,
+    /// How clients reach the pods, and whether those replicate.
+    #[serde(skip_serializing_if = "Topology::is_empty")]
+    pub topology: Topology,
+    /// A person has allowed a primary to start empty if its pod was created before this time.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub empty_start_allowed: Option<Timestamp>,
     /// What a newer guardian added.
     #[serde(flatten)]
     pub rest: Rest,
@@ -121,6 +127,23 @@ impl KnownData {
             _ => return None,
         };
         Some(Record::new("data", &reason, Verdict::Noted, message, now))
+    }
+}
+
+impl State {
+    /// Whether the guardian has seen data on the PVCs that is no cache. The data may be a copy of another StatefulSet's.
+    #[must_use]
+    pub fn has_seen_data(&self) -> bool {
+        let data = &self.data;
+        let has_run_on_claims = data.home.is_some() || self.answered.values().any(|start| start.volume.is_some());
+        let is_empty = !data.members.is_empty() && data.members.values().all(|member| member.filled.is_none());
+        has_run_on_claims && !data.is_cache && !data.is_volatile && (!is_empty || data.loss.is_some())
+    }
+
+    /// Whether the guardian has seen data on the PVCs that no other StatefulSet has.
+    #[must_use]
+    pub fn has_own_data(&self) -> bool {
+        self.has_seen_data() && !self.data.has_only_replicas
     }
 }
 

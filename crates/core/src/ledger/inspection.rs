@@ -1,6 +1,6 @@
 //! What the policy's command `inspect` has found out about a database: its problems, and the facts on which the webhook refuses a change.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use jiff::Timestamp;
@@ -22,6 +22,9 @@ pub struct Inspection {
     /// The checks of the policy that keep failing. The rule of each is its path, such as `metrics.lag`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub failing: Vec<Reported>,
+    /// What each pod has said about its part of the data, by ordinal, if the database is divided among the pods.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub shards: BTreeMap<u32, String>,
     /// What a newer guardian added.
     #[serde(flatten)]
     pub rest: Rest,
@@ -58,6 +61,12 @@ pub struct Server {
     /// Whether the command could not find out these releases, for example because its login may not read the accounts.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_unknown_limits: bool,
+    /// Whether the database is meant to have several primaries.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_several_primaries: bool,
+    /// Whether no index depends on how the C library sorts text.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub sorts_without_libc: bool,
 }
 
 /// A release that limits the versions which can use the data.

@@ -16,7 +16,7 @@ use super::scenarios::{
 };
 use super::upkeep::{
     self, backups, budget, capacity, exchange, expansion, inspection, lost_data, pinned, protection, readiness, roles, stuck,
-    switching, writes,
+    switching, topology, writes,
 };
 use crate::ledger::State;
 use crate::policy::Policy;
@@ -50,6 +50,7 @@ pub fn decide(observed: &Observed, policy: Option<&Policy>, ledger: &State, now:
     let mut decision = Decision { upkeep: upkeep::of(&view), ..Decision::default() };
     writes::report(&view, &mut decision);
     roles::correct(&view, &mut decision);
+    topology::report(&view, &mut decision);
     switching::correct(&view, &mut decision);
     pinned::correct(&view, &mut decision);
     budget::correct(&view, &mut decision);

@@ -32,6 +32,7 @@
 pub mod cause;
 mod decide;
 mod driver;
+mod empty_primary;
 mod facts;
 mod observed;
 mod scenarios;
@@ -47,6 +48,7 @@ pub use driver::change::{Change, RuleChange};
 pub use driver::effect::Effect;
 pub use driver::step::Step;
 pub use driver::view::{Decision, Relabel, Upkeep};
+pub use empty_primary::EmptyPrimary;
 pub use facts::{Cluster, Data, facts, is_new, question, start_reason};
 pub use observed::around::{Budget, BudgetChange, Limit, Repin, Reselect, Serve, Service, ShedRequest, SwitchChange};
 pub use observed::disk::{Disk, Mount, Mounts};

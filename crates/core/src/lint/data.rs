@@ -6,11 +6,21 @@ use guardian_objects::retention::{self, ShortLived};
 use super::stopping::runs;
 use crate::checks::objects::{Finding, Guarded, Objects, Subject, as_shell, in_container};
 use crate::checks::ordering::pods;
-use crate::checks::rule::{BLIND_INIT, CLAIMS_DELETED, DATA_ON_EMPTY_DIR, FIRST_POD_LEADS, JOIN_TOO_LATE, REINIT_WITHOUT_ROLE};
+use crate::checks::rule::{
+    BLIND_INIT, CLAIMS_DELETED, CRASH_LOSES_WRITES, DATA_ON_EMPTY_DIR, FIRST_POD_LEADS, JOIN_TOO_LATE, REINIT_WITHOUT_ROLE,
+};
 use crate::policy::{Hook, OnFailure, Policy};
+use crate::recognition::TURN_ON_APPEND_ONLY;
 
 pub(super) fn check(set: &Guarded<'_>) -> impl Iterator<Item = Finding> {
-    data_on_empty_dir(set).into_iter().chain(claims_deleted(set)).chain(blind_init(set))
+    data_on_empty_dir(set).into_iter().chain(claims_deleted(set)).chain(blind_init(set)).chain(crash_loses_writes(set))
+}
+
+fn crash_loses_writes(set: &Guarded<'_>) -> Option<Finding> {
+    let policy = set.policy.filter(|policy| policy.needs_append_only_file())?;
+    let message =
+        format!("StatefulSet {} has no append-only file, which policy {} needs. {TURN_ON_APPEND_ONLY}", set.name, policy.name);
+    set.recognised()?.lacks_durability(set.set, &set.around()).then(|| set.find(CRASH_LOSES_WRITES, &["spec"], message))
 }
 
 /// Commands that create a database, of PostgreSQL, MySQL and MariaDB.

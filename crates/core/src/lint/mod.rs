@@ -44,6 +44,7 @@ pub fn check(objects: &Objects<'_>) -> Vec<Finding> {
         findings.extend(fit::pinned_service(&guarded));
         findings.extend(ordering::check(&guarded));
         findings.extend(network::check(&guarded, objects));
+        findings.extend(network::clients(&guarded));
         findings.extend(data::check(&guarded));
         findings.extend(failover::check(&guarded));
         findings.extend(template::check(&guarded, &objects.classes));

@@ -1,10 +1,14 @@
-//! The Service that gives the pods their DNS names.
+//! The Service that gives the pods their DNS names, and those through which clients reach them.
 
-use guardian_objects::sends_to;
+use guardian_objects::{Service, sends_to};
 
 use crate::checks::objects::{Finding, Guarded, Objects, Subject};
-use crate::checks::rule::{HEADLESS_SERVICE_HIDES_UNREADY, SERVICE_NOT_GIVEN, SERVICE_NOT_HEADLESS, TRAFFIC_NOT_SELECTED};
+use crate::checks::rule::{
+    HEADLESS_SERVICE_HIDES_UNREADY, SEPARATE_DATABASES, SERVICE_LEADS_TO_REPLICA, SERVICE_NOT_GIVEN, SERVICE_NOT_HEADLESS,
+    TRAFFIC_NOT_SELECTED,
+};
 use crate::policy::{Engine, HookKind, Policy, Program, StartedBy, nearest};
+use crate::recognition::{Arrangement, Recognised};
 
 /// Variables with DNS names of pods, or a part of them.
 const NAMES: [&str; 3] = ["GUARDIAN_PEERS", "GUARDIAN_PRIMARY", "GUARDIAN_SERVICE"];
@@ -35,6 +39,24 @@ pub(super) fn check(set: &Guarded<'_>, objects: &Objects<'_>) -> Option<Finding>
         set.name
     );
     find(HEADLESS_SERVICE_HIDES_UNREADY, message)
+}
+
+/// Reports a Service that sends writers to pods that cannot take their writes.
+pub(super) fn clients(set: &Guarded<'_>) -> Option<Finding> {
+    let found = set.recognised()?;
+    let services: Vec<&Service> = set.services().map(|(_, service)| service).collect();
+    let wanted = Recognised::service_to_all_pods(set.set, &services)?.name();
+    let (at, _) = set.services().find(|(_, service)| service.name() == wanted)?;
+    let joins_pods = set.policy.is_some_and(|policy| !policy.is_basic());
+    let (rule, what) = if found.arrangement == Arrangement::FirstPod {
+        (SERVICE_LEADS_TO_REPLICA, "the primary and the replicas")
+    } else if found.runs_separate_servers(set.set) && !joins_pods && !set.policy.is_some_and(|policy| policy.cache) {
+        (SEPARATE_DATABASES, "servers that do not replicate each other, namely the pods")
+    } else {
+        return None;
+    };
+    let message = format!("the Service {wanted} leads to {what} of StatefulSet {}", set.name);
+    Some(Finding::new(rule, Subject::Service(at), &["spec", "selector"], message))
 }
 
 /// Reports the Services in `traffic` that the guardian would leave as they are, because it cannot take a pod out of them.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use guardian_hook::protocol::FACTS;
+use guardian_hook::protocol::{EXIT_IF_EMPTY, FACTS};
 use guardian_objects::names::{ALLOW_DATA_CHANGE_VARIABLE, DATA_FOLDER_VARIABLE};
 
 use crate::backup::inventory::{DIGESTS_VARIABLE, PROPERTIES_VARIABLE};
@@ -73,7 +73,11 @@ fn given(path: &str) -> Vec<&'static str> {
     } else if ["role", "writes", "monitor", "hooks.position.alive"].contains(&path) || path.starts_with("metrics.") {
         PLACE.to_vec()
     } else if path == "hooks.init" {
-        PLACE.into_iter().chain(FACTS.map(|(name, _)| name)).chain([ALLOW_DATA_CHANGE_VARIABLE, DATA_FOLDER_VARIABLE]).collect()
+        PLACE
+            .into_iter()
+            .chain(FACTS.map(|(name, _)| name))
+            .chain([ALLOW_DATA_CHANGE_VARIABLE, DATA_FOLDER_VARIABLE, EXIT_IF_EMPTY])
+            .collect()
     } else if matches!(by, Some(StartedBy::Start | StartedBy::Stop)) {
         PLACE.into_iter().chain(FACTS.map(|(name, _)| name)).collect()
     } else if path == "tasks.load" {

@@ -12,7 +12,7 @@ mod description;
 use std::sync::{LazyLock, OnceLock};
 
 pub use card::{Card, Kind, Level, Need, Setting};
-pub use description::{DefaultFolder, Description, Durability, Logic, Releases, Signs, WithoutShell};
+pub use description::{DefaultFolder, Description, Durability, Logic, Releases, Remedies, Signs, WithoutShell};
 use guardian_objects::names::POLICY_KEY;
 use guardian_policy_text::manifest;
 

@@ -55,7 +55,8 @@ pub use approval::{Approval, Approvals, Full};
 pub use condensed::condensed;
 pub use drill::Drill;
 pub use engine::{
-    Card, DefaultFolder, Description, Durability, Engine, Kind, Level, Logic, Need, Releases, Setting, Signs, WithoutShell,
+    Card, DefaultFolder, Description, Durability, Engine, Kind, Level, Logic, Need, Releases, Remedies, Setting, Signs,
+    WithoutShell,
 };
 pub use guardian_hook::metric::MetricKind;
 pub use guardian_hook::protocol::{Monitor, Program};

@@ -30,14 +30,16 @@ fn possible_causes(effect: &Kind) -> Vec<Kind> {
         Kind::Hold(Hold::VolumeCannotGrow | Hold::VolumeGrowing) => named(&[FULL, FILLING]),
         Kind::CrashedOnFullVolume | Kind::ReserveUnattended => named(&[FULL]),
         Kind::Shortage(Shortage::Memory) => vec![Kind::KilledForMemory],
-        Kind::PodStuck => crashes(),
+        Kind::PodStuck => [vec![Kind::Hold(Hold::EmptyPrimary)], crashes()].concat(),
         Kind::PodMissing | Kind::HookFailed | Kind::Hold(Hold::PodPending | Hold::RoleUnknown) => vec![Kind::PodStuck],
         Kind::Hold(Hold::HookFailed) => vec![Kind::HookFailed],
         Kind::Hold(Hold::NoWrites) => {
             let outages = vec![Kind::Failover, Kind::Hold(Hold::NoFailover), Kind::PodStuck, Kind::RoleVacant];
             [named(&[FULL, "save-fails"]), outages].concat()
         }
-        Kind::RoleVacant | Kind::Hold(Hold::RoleMissing) => vec![Kind::Failover, Kind::Hold(Hold::NoFailover)],
+        Kind::RoleVacant | Kind::Hold(Hold::RoleMissing) => {
+            vec![Kind::Failover, Kind::Hold(Hold::NoFailover), Kind::Hold(Hold::EmptyPrimary)]
+        }
         Kind::Hold(Hold::NotFenced | Hold::VolumeAttached | Hold::PodTerminating) => vec![Kind::Failover],
         Kind::Hold(Hold::LoginFailed) | Kind::CheckFails => named(&[CONNECTIONS, PASSWORD]),
         Kind::PodShed => named(&["replica-disconnected", "replica-behind"]),

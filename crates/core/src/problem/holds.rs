@@ -9,7 +9,7 @@ use crate::reason::Hold;
 pub(super) const fn patience(hold: Hold) -> Option<SignedDuration> {
     match hold {
         Hold::OnHold | Hold::UpdateWaits | Hold::OtherBudget | Hold::NoHook | Hold::NoPolicy => None,
-        Hold::NoWrites | Hold::NoFailover => Some(AFTER_RESTART),
+        Hold::NoWrites | Hold::NoFailover | Hold::SeparateDatabases | Hold::EmptyPrimary => Some(AFTER_RESTART),
         Hold::HeldBy
         | Hold::NoPod
         | Hold::Quorum
@@ -43,6 +43,8 @@ pub(super) const fn facts(hold: Hold) -> &'static str {
         Hold::NoSuchContainer => "The policy names a container that the pods do not have.",
         Hold::RoleUnknown => "A pod does not report its role.",
         Hold::RoleContested => "Two pods claim the same role, such as that of the primary.",
+        Hold::SeparateDatabases => "Two pods are primaries with different data.",
+        Hold::EmptyPrimary => "The primary has lost its data. It does not start, because a replica still has that data.",
         Hold::RoleOutdated => "A pod still claims a role that has moved to another pod.",
         Hold::NoWrites => "The database does not accept writes.",
         Hold::LoginFailed => "The write check gets no session, so it is unknown whether the database accepts writes.",

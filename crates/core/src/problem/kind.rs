@@ -90,6 +90,8 @@ kinds! {
     CronJobsOutdated = "cron-jobs-outdated",
     /// The policy runs the scripts of an earlier release.
     PolicyOutdated = "policy-outdated",
+    /// The policy that chose its primary is gone.
+    PolicyDeleted = "policy-deleted",
     /// The pod template has a hook with a known fault.
     HookHarmful = "hook-harmful",
     /// The ledger cannot be read.
@@ -112,7 +114,7 @@ impl Kind {
     pub fn patience(&self) -> Option<SignedDuration> {
         Some(match self {
             Self::Hold(hold) => return holds::patience(*hold),
-            Self::Finding(_) | Self::WebhookUnreachable | Self::TooManyProblems => AFTER_RESTART,
+            Self::Finding(_) | Self::WebhookUnreachable | Self::TooManyProblems | Self::PolicyDeleted => AFTER_RESTART,
             Self::NoServerStarts | Self::CheckFails | Self::PodMissing | Self::RoleVacant | Self::HookFailed | Self::PodStuck => {
                 AFTER_REPAIR
             }
@@ -148,7 +150,9 @@ impl Kind {
             | Self::NoServerStarts
             | Self::RoleVacant
             | Self::WebhookUnreachable
+            | Self::PolicyDeleted
             | Self::Shortage(Shortage::VolumeFull)
+            | Self::Hold(Hold::SeparateDatabases | Hold::EmptyPrimary)
             | Self::Hold(Hold::NoWrites | Hold::NoFailover | Hold::NotFenced | Hold::RoleContested | Hold::RoleMissing) => {
                 Severity::Critical
             }
@@ -180,8 +184,10 @@ impl Kind {
         Some(match self {
             Self::Finding(rule) => rules::find(rule)?.impact,
             Self::Shortage(Shortage::VolumeFull) => "Writes fail or wait as soon as they need more space.",
-            Self::Hold(Hold::NoWrites | Hold::NoFailover | Hold::RoleMissing) | Self::RoleVacant => NO_WRITES,
-            Self::Hold(Hold::RoleContested) => "Clients may write to two different servers.",
+            Self::Hold(Hold::NoWrites | Hold::NoFailover | Hold::RoleMissing | Hold::EmptyPrimary) | Self::RoleVacant => {
+                NO_WRITES
+            }
+            Self::Hold(Hold::RoleContested | Hold::SeparateDatabases) => "Clients may write to two different servers.",
             Self::Hold(Hold::FailoverUnready) => "The application is not affected while the primary works.",
             Self::Hold(Hold::LoginFailed) | Self::CheckFails => "The application may work, but the guardian cannot tell.",
             Self::Hold(Hold::NotFenced | Hold::VolumeAttached | Hold::PodPending | Hold::PodTerminating)
@@ -198,11 +204,12 @@ impl Kind {
             Self::Failover => "Writes fail until a replica has been promoted.",
             Self::BackupFailed | Self::BackupOverdue | Self::RepositoryDamaged | Self::CronJobsOutdated => OLD_BACKUP,
             Self::PolicyOutdated => "The database runs, but with faults that the present scripts no longer have.",
+            Self::PolicyDeleted => "Writes stop when the present primary restarts.",
             Self::HookHarmful => "The database runs, but the fault can show whenever a pod starts or stops.",
             Self::DataChecksOff => "A change that destroys data would not be refused.",
             Self::NotGuarded | Self::LedgerUnreadable => "The database runs, but the guardian may not act on a failure.",
             Self::WebhookUnreachable => {
-                "The databases run, but no harmful change or eviction is refused, and policies cannot be applied."
+                "The databases run, but no eviction waits, and neither policies nor their StatefulSets can be changed."
             }
             Self::Hold(_) | Self::FirstRestart | Self::HookFailed | Self::TaskInterrupted | Self::TooManyProblems => return None,
         })

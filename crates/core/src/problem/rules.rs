@@ -17,7 +17,7 @@ const FILLS: &str = "Writes fail when the volume is full.";
 const STALE: &str = "Clients of this replica read old data.";
 const LOCKED_OUT: &str = "Clients that use this password cannot log in.";
 
-const RULES: [Rule; 26] = [
+const RULES: [Rule; 28] = [
     rule("archive-fails", Warning, "`archive_command` fails or hangs, so the server keeps all WAL.", FILLS),
     rule("binary-logs-fill-volume", Warning, "Binary logs fill more than a quarter of the volume.", FILLS),
     rule(
@@ -63,6 +63,13 @@ const RULES: [Rule; 26] = [
         Critical,
         "Redis cannot save its data to the volume.",
         "Redis may refuse writes, and a restart loses the newest data.",
+    ),
+    rule("slots-not-served", Critical, "A shard of Redis Cluster has no working primary.", "Its keys cannot be read or written."),
+    rule(
+        "loses-writes",
+        Warning,
+        "Redis has no append-only file.",
+        "A crash of the primary loses all writes since its last snapshot.",
     ),
     rule("slot-holds-wal", Warning, "A replication slot holds WAL that fills the volume.", FILLS),
     rule("subscription-writes", Warning, "A subscription keeps writing to the full volume.", "That can stop the server."),

@@ -93,7 +93,19 @@ fn redis(evidence: &Evidence<'_>) -> Option<Arrangement> {
     if containers(set).iter().any(is_sentinel) || has_port(container, 26379) {
         return Some(Arrangement::Sentinel { is_in_pod: true });
     }
-    let is_watched = || evidence.workloads_that_name_it().any(|(workload, _)| containers(workload).iter().any(is_sentinel));
+    let is_named_by_sentinel = |set: &StatefulSet| {
+        Evidence { set, ..*evidence }.workloads_that_name_it().any(|(workload, _)| containers(workload).iter().any(is_sentinel))
+    };
+    // Sentinel is told only the primary, and finds the replicas in other StatefulSets by itself.
+    let is_watched = || {
+        let sets = || evidence.others.iter().filter_map(|other| other.as_kind::<StatefulSet>());
+        let has_sentinel = evidence.others.iter().any(|other| containers(other).iter().any(is_sentinel));
+        if !has_sentinel {
+            return false;
+        }
+        let group = group(set, evidence.others);
+        is_named_by_sentinel(set) || sets().filter(|other| group.contains(&other.name())).any(is_named_by_sentinel)
+    };
     if settings.says("get-master-addr-by-name") && fixed_role(settings).is_none() || is_watched() {
         return Some(Arrangement::Sentinel { is_in_pod: false });
     }

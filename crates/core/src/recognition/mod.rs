@@ -12,6 +12,8 @@
 //! | `launch` | the settings that a server ends up with, if no script starts it |
 //! | `arrangement` | who forms the cluster and chooses the primary |
 //! | `fit` | which built-in policy suits that, and which would work against it |
+//! | `clients` | Services that lead clients to separate servers, or writers to a replica |
+//! | `durability` | whether a crash loses acknowledged writes |
 //! | `dumps` | which databases cannot be dumped |
 //! | `group` | which StatefulSets are one database |
 //! | `neighbours` | the few objects of a namespace that can matter for a StatefulSet |
@@ -23,9 +25,11 @@
 //! | `support` | what the name and tag of an image tell: the release, its end of life, and its data folder |
 
 mod arrangement;
+mod clients;
 mod container;
 mod database;
 mod dumps;
+mod durability;
 mod fit;
 mod footprint;
 mod group;
@@ -44,6 +48,7 @@ pub use arrangement::Arrangement;
 pub(crate) use container::command_line;
 pub(crate) use database::image_names;
 pub use database::{Database, Unsupported};
+pub(crate) use durability::TURN_ON_APPEND_ONLY;
 pub use fit::{SENTINEL_HOST, another_database};
 pub use footprint::{Footprint, releases};
 pub use group::group;

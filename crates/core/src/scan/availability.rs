@@ -2,23 +2,60 @@
 
 use std::collections::BTreeSet;
 
-use guardian_objects::{ConfigMap, Container, DisruptionBudget, Pod, Probe, names, share};
+use guardian_objects::{ConfigMap, Container, DisruptionBudget, Pod, Probe, Service, names, share};
 
 use super::inventory::Kind;
-use super::risk::{LOW, MEDIUM, Risk, risk};
+use super::risk::{HIGH, LOW, MEDIUM, Risk, risk};
 use super::subject::Subject;
 use super::workload::{Workload, replicas_of};
 use crate::checks::availability::{allows_nothing, selects};
+use crate::checks::rule::{SEPARATE_DATABASES, SERVICE_LEADS_TO_REPLICA};
 use crate::policy::{self, Policy};
+use crate::recognition::{Arrangement, Recognised};
 
 /// Words of a probe that only asks whether the server answers.
 const ANSWERS: [&str; 6] = ["pg_isready", "ping", "select 1", "mysqladmin", "mariadb-admin", "ruok"];
 /// Words of a probe that may look at replication.
-const REPLICATES: [&str; 12] =
-    ["replica", "slave", "lag", "master_link", "wsrep", "secondary", "recovery", "ismaster", "hello", "quorum", "sync", "role"];
+const REPLICATES: [&str; 13] = [
+    "cluster_state",
+    "replica",
+    "slave",
+    "lag",
+    "master_link",
+    "wsrep",
+    "secondary",
+    "recovery",
+    "ismaster",
+    "hello",
+    "quorum",
+    "sync",
+    "role",
+];
 
 pub(super) fn risks(subject: &Subject<'_>) -> impl Iterator<Item = Risk> {
-    [on_one_node(subject), budget(subject, subject.is_replicated()), update(subject), priority(subject)].into_iter().flatten()
+    [on_one_node(subject), budget(subject, subject.is_replicated()), update(subject), priority(subject), clients(subject)]
+        .into_iter()
+        .flatten()
+}
+
+/// A Service that sends writers to pods that cannot take their writes.
+fn clients(subject: &Subject<'_>) -> Option<Risk> {
+    let services: Vec<&Service> = subject.nearby::<Service>().collect();
+    let service = Recognised::service_to_all_pods(subject.set, &services)?.name();
+    if subject.found.arrangement == Arrangement::FirstPod {
+        let consequence = format!("Some writes through the Service {service} fail, because it also leads to the replicas.");
+        let remedy =
+            format!("Give writers a Service that selects the primary, in a guarded StatefulSet by {}: primary.", names::ROLE);
+        return Some(risk(SERVICE_LEADS_TO_REPLICA.name, MEDIUM, consequence, remedy));
+    }
+    // Hooks may form a cluster that the manifests do not show.
+    let may_be_joined = subject.policy().map_or(subject.is_guarded(), |policy| !policy.is_basic());
+    let consequence = format!(
+        "The Service {service} leads to {} servers with different data, because nothing makes them replicate.",
+        subject.replicas()
+    );
+    let is_divided = subject.found.runs_separate_servers(subject.set) && subject.sees_configuration() && !may_be_joined;
+    is_divided.then(|| risk(SEPARATE_DATABASES.name, HIGH, consequence, SEPARATE_DATABASES.remedy))
 }
 
 /// Only a pod shows its priority, because a cluster can have a default class.

@@ -79,18 +79,7 @@ fn loses_writes(subject: &Subject<'_>) -> Option<Risk> {
 }
 
 fn lacks_durability(subject: &Subject<'_>) -> bool {
-    if let Some(appends) = subject.launch().and_then(|launch| launch.appends()) {
-        return !appends;
-    }
-    let Some(rules) = &subject.found.database.description.durability else { return false };
-    let settings = &subject.found.settings;
-    let says = |phrases: &[String]| phrases.iter().any(|phrase| settings.says(phrase));
-    let image = subject.found.container.image();
-    let has_default = !rules.off_unless.is_empty()
-        && !says(&rules.off_unless)
-        && !rules.off_unless.iter().any(|word| image.contains(word))
-        && subject.sees_configuration();
-    has_default || settings.unseen.is_empty() && says(&rules.off_with) && !says(&rules.on_with)
+    subject.found.lacks_durability(subject.set, &subject.around)
 }
 
 /// Whether a Redis has `save ""`, and no append-only file.
@@ -110,7 +99,10 @@ fn saves_nothing(subject: &Subject<'_>) -> bool {
 
 pub(super) fn cannot_grow(subject: &Subject<'_>, storage: &Storage<'_>) -> Option<Risk> {
     let limited = storage.claims().filter(|claim| subject.stores_data() && !claim.is_folder_of_node(subject.inventory));
-    let classes = limited.filter_map(|claim| claim.class(subject.inventory));
+    // The volumes of such a class are made by hand, so nothing could expand them.
+    let classes = limited
+        .filter_map(|claim| claim.class(subject.inventory))
+        .filter(|class| class.provisioner() != "kubernetes.io/no-provisioner");
     let fixed: BTreeSet<&str> = classes.filter(|class| !class.allows_expansion()).map(|class| class.name()).collect();
     let consequence =
         format!("A full disk cannot be enlarged, because the StorageClass {} does not allow volume expansion.", fixed.first()?);

@@ -2,7 +2,7 @@
 
 use std::ops::Deref;
 
-use guardian_objects::{Container, Object, StatefulSet, Volume};
+use guardian_objects::{Container, Object, StatefulSet};
 
 use super::inventory::{Inventory, Kind};
 use super::workload::{Workload, replicas_of};
@@ -76,11 +76,7 @@ impl<'a> Subject<'a> {
 
     /// Whether the manifests have all that configures the server. A configuration file can also be in a Secret or in the image.
     pub(super) fn sees_configuration(&self) -> bool {
-        let settings = &self.found.settings;
-        let volumes = self.set.pod_spec().volumes();
-        let has_map = volumes.iter().any(|volume| volume.config_map().is_some());
-        let is_configuration = |volume: &Volume| volume.secret().is_some() && volume.name().contains("conf");
-        settings.is_complete() && (has_map || !settings.contains(".conf")) && !volumes.iter().any(is_configuration)
+        self.found.sees_configuration(self.set)
     }
 }
 

@@ -27,7 +27,7 @@ const SOUND: &str = r#"
 - {apiVersion: v1, kind: Pod, metadata: {name: db-0}, spec: {nodeName: a}, status: {phase: Running}}
 - {apiVersion: v1, kind: Pod, metadata: {name: db-1}, spec: {nodeName: b}, status: {phase: Running}}
 - {apiVersion: v1, kind: Pod, metadata: {name: db-2}, spec: {nodeName: a}, status: {phase: Running}}
-- {apiVersion: v1, kind: Service, metadata: {name: orders}, spec: {selector: {app: db}}}
+- {apiVersion: v1, kind: Service, metadata: {name: orders}, spec: {selector: {app: db, stateful-guardian.io/role: primary}}}
 - {apiVersion: snapshot.storage.k8s.io/v1, kind: VolumeSnapshot, metadata: {name: s}, spec: {source: {persistentVolumeClaimName: data-db-1}}}
 "#;
 const SERVER: &str = "/0/spec/template/spec/containers/0";
@@ -75,6 +75,7 @@ fn each_risk_is_found_alone_and_a_sound_database_has_none() {
     assert_eq!(rules_after(&[]), none);
     for (path, value, rule) in [
         (server("volumeMounts"), Value::Null, Some("data-not-on-volume")),
+        ("/6/spec/selector".to_owned(), json!({"app": "db"}), Some("service-leads-to-replica")),
         ("/0/spec/persistentVolumeClaimRetentionPolicy".to_owned(), json!({"whenDeleted": "Delete"}), Some("volumes-deleted")),
         (server("args"), json!(["--replicaof", "db-0.db-pods"]), Some("crash-loses-writes")),
         (server("args"), json!(["--appendonly", "no", "--replicaof", "db-0.db-pods"]), Some("crash-loses-writes")),

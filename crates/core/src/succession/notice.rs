@@ -31,12 +31,10 @@ pub fn remember(set: &Footprint, claim: impl Fn(&str) -> Option<Claim>, state: &
 /// `state` is the ledger with its name, which may still be that of its predecessor.
 pub fn notice(namespace: &str, set: &Footprint, around: &Surroundings, state: &mut State, now: Timestamp) {
     end_loss(set, around, state, now);
-    let created = set.created.unwrap_or(now);
     let judged = state.data.succession.clone().filter(|succession| succession.successor == set.uid);
     let is_replaced = |old: &Predecessor<'_>| {
-        let follows = created.as_second() >= old.home.since.as_second() && now.duration_since(created) <= REPLACES_WITHIN;
         let is_judged = judged.as_ref().is_some_and(|judged| judged.predecessors.contains(&old.state.set_uid));
-        !old.exists && !is_judged && (old.name == set.name || follows)
+        old.is_out_of_reach() && !is_judged && (old.name == set.name || may_replace(set, &old.home, now))
     };
     let replaced: Vec<Predecessor<'_>> = predecessors(set, around).into_iter().filter(is_replaced).collect();
     if replaced.is_empty() {
@@ -65,6 +63,26 @@ pub fn notice(namespace: &str, set: &Footprint, around: &Surroundings, state: &m
         data.loss = Some(DataLoss { since: now, why });
     }
     state.data.succession = Some(succession);
+}
+
+/// Whether a StatefulSet was created recently, and after the database with this home had begun to run.
+#[must_use]
+pub fn may_replace(set: &Footprint, home: &Home, now: Timestamp) -> bool {
+    let created = set.created.unwrap_or(now);
+    created.as_second() >= home.since.as_second() && now.duration_since(created) <= REPLACES_WITHIN
+}
+
+/// The name of a StatefulSet that would take the place of this one without its data, if this one were deleted.
+#[must_use]
+pub fn empty_successor<'s>(name: &str, around: &'s Surroundings, now: Timestamp) -> Option<&'s str> {
+    let is_empty_successor = |set: &&Footprint| {
+        let nothing_known = State::new(&set.uid);
+        let state = around.ledgers.get(&set.name).map_or(&nothing_known, |state| state);
+        let old = predecessors(set, around).into_iter().find(|old| old.name == name);
+        old.is_some_and(|old| may_replace(set, &old.home, now) && !is_intended(set, &old, state) && !state.data.is_cache)
+    };
+    let mut others = around.sets.iter().map(|set| &**set).filter(|set| set.name != name);
+    others.find(is_empty_successor).map(|set| set.name.as_str())
 }
 
 /// Whether a person has allowed the empty start, or the data was moved: by a restore, by replication, or while the predecessor was stopped.
@@ -98,8 +116,10 @@ fn end_loss(set: &Footprint, around: &Surroundings, state: &mut State, now: Time
     let left = || succession.claims.iter().filter(|(name, uid)| around.has_claim(name, uid));
     let has_them = |set: &Footprint| left().any(|(name, _)| set.uses(name));
     let has_lasted = |other: &Footprint| other.created.is_some_and(|created| now.duration_since(created) >= ROLLBACK_WITHIN);
+    let is_reached =
+        |other: &Footprint| around.ledgers.get(&other.name).is_none_or(|state| !state.data.topology.has_lost_its_services());
     let is_over = if succession.successor == set.uid {
-        around.sets.iter().any(|other| has_them(other) && has_lasted(other))
+        around.sets.iter().any(|other| has_them(other) && has_lasted(other) && is_reached(other))
     } else {
         left().next().is_none()
     };

@@ -231,3 +231,37 @@ fn a_second_database_is_no_successor_of_a_first_one_that_is_created_again() {
         assert_eq!(is_successor(&second, &around), expected);
     }
 }
+
+#[test]
+fn a_predecessor_may_not_go_while_its_successor_is_empty() {
+    let (around, old) = left_by(&json!({}));
+    let soon = UPGRADED + SignedDuration::from_mins(1);
+    let beside =
+        |change: &Value| Surroundings { sets: vec![Arc::clone(&old), Arc::new(set("pg", "data", change))], ..around.clone() };
+    assert_eq!(empty_successor("db", &beside(&json!({})), soon), Some("pg"));
+    assert_eq!(empty_successor("pg", &beside(&json!({})), soon), None, "a rollback");
+    assert_eq!(empty_successor("db", &beside(&json!({})), soon + SignedDuration::from_hours(25)), None);
+    for harmless in [
+        json!({"metadata": {"annotations": {(names::ALLOW_EMPTY_START): "db"}}}),
+        json!({"metadata": {"creationTimestamp": INSTALLED}}),
+        json!({"metadata": {"labels": {"app.kubernetes.io/instance": "blog"}}}),
+        on_claim("data-db-0"),
+    ] {
+        assert_eq!(empty_successor("db", &beside(&harmless), soon), None, "{harmless}");
+    }
+}
+
+#[test]
+fn the_loss_is_reported_while_the_predecessor_exists_without_its_services() {
+    let (around, old) = left_by(&json!({}));
+    let new = set("pg", "data", &json!({}));
+    let reached = |has_service| {
+        with(Surroundings { sets: vec![Arc::clone(&old)], ..around.clone() }, |state| {
+            state.data.topology.has_service = has_service
+        })
+    };
+    assert_eq!(noticed(&new, &reached(None), |_| ()).data.loss, None);
+    let lost = noticed(&new, &reached(Some(false)), |_| ());
+    assert!(noticed(&new, &reached(Some(false)), |state| state.clone_from(&lost)).data.loss.is_some());
+    assert_eq!(noticed(&new, &reached(Some(true)), |state| state.clone_from(&lost)).data.loss, None);
+}

@@ -15,7 +15,7 @@ use super::signals;
 use super::spawn::Program;
 use super::stdio::{complain, report_failure};
 use super::supervise::{Ended, Output, supervise};
-use crate::protocol::{ALIVE, FOREVER, InPodHook, Installed, OnFailure, RunResult};
+use crate::protocol::{ALIVE, EXIT_IF_EMPTY, FOREVER, InPodHook, Installed, OnFailure, RunResult};
 
 /// Exit status after a SIGTERM.
 const TERMINATED: u8 = 128 + 15;
@@ -23,8 +23,20 @@ const TERMINATED: u8 = 128 + 15;
 /// How long a controller has to come before the pod finds out by itself whether its cluster is up, and the pause before it does so again.
 const ALIVE_EVERY_MS: u64 = 5_000;
 
+/// The exit code of a hook that has found no data.
+const EMPTY: u8 = 75;
+
+/// When the pod waits for the controller.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Waits {
+    /// Before the hook, which needs what the controller knows.
+    First,
+    /// After the hook, if that has found no data.
+    IfEmpty,
+}
+
 /// `wait` is the longest time to wait for the controller, as policies write it; empty if the hook needs nothing of it.
-pub(super) fn init(home: &Home, env: &Environment, wait: &[u8]) -> u8 {
+pub(super) fn init(home: &Home, env: &Environment, wait: &[u8], waits: Waits) -> u8 {
     let wait_ms = match wait {
         b"" => Some(0),
         _ if wait == FOREVER.as_bytes() => Some(u64::MAX),
@@ -44,14 +56,27 @@ pub(super) fn init(home: &Home, env: &Environment, wait: &[u8]) -> u8 {
     signals::catch_stop_signals();
     if wait_ms > 0 {
         signals::catch_signals();
+    }
+    if wait_ms > 0 && waits == Waits::First {
         complain("init waits for what the controller knows");
     }
-    let Some(known) = wait_to_start(home, env, (&pod, &installed), wait_ms) else { return TERMINATED };
+    let wait = |wait_ms| wait_to_start(home, env, (&pod, &installed), wait_ms);
+    let known = if waits == Waits::First { wait(wait_ms) } else { Some(StoredFacts::default()) };
+    let Some(known) = known else { return TERMINATED };
     let Some(hook) = installed.hooks.get("init") else { return 0 };
     let mut env = pod.environment(env, "init", hook);
     known.set_variables(&mut env);
+    if waits == Waits::IfEmpty {
+        env.insert(EXIT_IF_EMPTY.into(), EMPTY.to_string().into());
+    }
     let ended = run(home, hook, &env);
     let status = exit_status(&ended.result);
+    if waits == Waits::IfEmpty && status == EMPTY {
+        complain(
+            "the volume has no data, so init asks the controller whether the pod may start. If it keeps waiting, see `guardian status`",
+        );
+        return wait(wait_ms).map_or(TERMINATED, |_| 0);
+    }
     if status == 0 {
         return 0;
     }

@@ -3,7 +3,7 @@
 //! | command | what it does |
 //! |---|---|
 //! | `install` | copies this runner and the hooks of `GUARDIAN_SPEC` to `/guardian` (init container `guardian-init`) |
-//! | `init [--wait DURATION]` | runs the `init` hook of this pod, after waiting for what the controller knows (init container `guardian-init-hook`) |
+//! | `init [--wait DURATION]`, `init --if-empty DURATION` | runs the `init` hook of this pod, after waiting for what the controller knows (init container `guardian-init-hook`) |
 //! | `stop` | waits for what the controller knows, runs the `preStop` hook, then the user's own handler (`lifecycle.preStop`) |
 //! | `joined --within DURATION [-- COMMAND...]` | waits until `join` or `rejoin` has run since the container started, but at most this long after its start, then becomes the command (`startupProbe`) |
 //! | `run` | reads one request from standard input, runs it once, and prints its outcome; if the request says so, the output first, line by line |
@@ -64,7 +64,8 @@ mod tail;
 use alloc::format;
 use alloc::vec::Vec;
 
-use crate::protocol::{GATE, NO_SUCH_COMMAND, PROTOCOL};
+use self::init::Waits;
+use crate::protocol::{GATE, IF_EMPTY, NO_SUCH_COMMAND, PROTOCOL};
 use exit::FAULT;
 use home::Home;
 
@@ -74,7 +75,7 @@ pub use stdio::complain;
 /// Short, because the size of the runner is limited. What each command does is said above.
 const HELP: &str = "\
 guardian-hook: runs the hooks of stateful-guardian inside a pod
-commands: install, init [--wait DURATION], stop, joined --within DURATION,
+commands: install, init [--wait|--if-empty DURATION], stop, joined --within DURATION,
   run, hold, collect, put NAME, agent, version
 ";
 
@@ -92,8 +93,11 @@ pub fn main(args: &[Vec<u8>], env: &Environment) -> u8 {
             complain("joined takes --within DURATION, see guardian-hook --help");
             return FAULT;
         }
-        (b"init", [flag, wait]) if flag == b"--wait" => return init::init(&home, env, wait),
-        (b"init", [flag, wait, gate]) if flag == b"--wait" && gate == GATE.as_bytes() => return init::init(&home, env, wait),
+        (b"init", [flag, wait]) if flag == b"--wait" => return init::init(&home, env, wait, Waits::First),
+        (b"init", [flag, wait, gate]) if flag == b"--wait" && gate == GATE.as_bytes() => {
+            return init::init(&home, env, wait, Waits::First);
+        }
+        (b"init", [flag, wait]) if flag == IF_EMPTY.as_bytes() => return init::init(&home, env, wait, Waits::IfEmpty),
         (b"put", [name]) => return put::put(&home, env, name),
         (b"put", _) => {
             complain("put takes the name of one file, see guardian-hook --help");
@@ -107,7 +111,7 @@ pub fn main(args: &[Vec<u8>], env: &Environment) -> u8 {
     }
     match command {
         b"install" => install::install(&home, env),
-        b"init" => init::init(&home, env, b""),
+        b"init" => init::init(&home, env, b"", Waits::First),
         b"stop" => stop::stop(&home, env),
         b"run" => run::run(&home, env, false),
         b"hold" => run::run(&home, env, true),

@@ -7,7 +7,7 @@ use std::io::Write;
 use std::process::{Child, Output, Stdio};
 use std::time::{Duration, Instant};
 
-use guardian_hook::protocol::{ALIVE, Collect, Collected, Facts, GATE, Installed, Refusal, frame};
+use guardian_hook::protocol::{ALIVE, Collect, Collected, Facts, GATE, IF_EMPTY, Installed, Refusal, frame};
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::pod::proc::Proc;
@@ -155,4 +155,23 @@ fn a_pod_that_was_told_of_a_failover_waits_until_it_is_let_in() {
     tell(&pod, &life, "exists");
     closed();
     assert_eq!(said(&waiting.wait_with_output().unwrap()), "VolumeLost new exists redis-sts-0.redis");
+}
+
+#[test]
+fn only_a_pod_without_data_asks_the_controller_and_it_waits_until_it_is_let_in() {
+    let life = Proc::container(100);
+    let start = |pod: &Pod| life.command(pod, "init").args([IF_EMPTY, "1ms"]).spawn().unwrap();
+    let close = |pod: &Pod| bring(pod, &life, Some(Facts { reason: "VolumeLost".into(), is_closed: true, ..Facts::default() }));
+    let with_data = Pod::with(&with_hook("init", "echo checked"));
+    close(&with_data);
+    assert_eq!(said(&start(&with_data).wait_with_output().unwrap()), "checked");
+
+    let empty = Pod::with(&with_hook("init", "echo empty; exit $GUARDIAN_EXIT_IF_EMPTY"));
+    assert_eq!(said(&start(&empty).wait_with_output().unwrap()), "empty", "without a controller");
+    close(&empty);
+    let mut waiting = start(&empty);
+    until("init waits", || watches(waiting.id()));
+    assert!(waiting.try_wait().unwrap().is_none());
+    tell(&empty, &life, "exists");
+    assert_eq!(said(&waiting.wait_with_output().unwrap()), "empty");
 }

@@ -102,6 +102,12 @@ impl Outcome {
         self.check(&format!("say {text:?}"), |run| run.output().contains(text))
     }
 
+    /// Asserts that neither the standard output nor the standard error contains this text.
+    #[track_caller]
+    pub fn never_says(&self, text: &str) -> &Self {
+        self.check(&format!("not say {text:?}"), |run| !run.output().contains(text))
+    }
+
     /// Asserts that a file has exactly this text.
     #[track_caller]
     pub fn has(&self, path: &str, text: &str) -> &Self {

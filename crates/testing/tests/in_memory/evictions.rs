@@ -130,7 +130,7 @@ impl Replica {
             "kind": {"group": "apps", "version": "v1", "kind": "StatefulSet"}, "object": set(to), "oldObject": set(from),
             "resource": {"group": "apps", "version": "v1", "resource": "statefulsets"},
         }});
-        let called = WebhookPath { kind: Kind::Mutate, resources: Arc::new(["statefulsets".to_owned()]) };
+        let called = WebhookPath { kind: Kind::Mutate, resources: Arc::new(["statefulsets".to_owned()]), is_required: false };
         assert_eq!(self.webhook.handle(called, Bytes::from(review.to_string())).await.status, 200);
     }
 
@@ -142,7 +142,8 @@ impl Replica {
             "kind": {"group": "autoscaling", "version": "v1", "kind": "Scale"}, "object": scale(to), "oldObject": scale(from),
             "resource": {"group": "apps", "version": "v1", "resource": "statefulsets"},
         }});
-        let called = WebhookPath { kind: Kind::Mutate, resources: Arc::new(["statefulsets/scale".to_owned()]) };
+        let called =
+            WebhookPath { kind: Kind::Mutate, resources: Arc::new(["statefulsets/scale".to_owned()]), is_required: false };
         let answer = self.webhook.handle(called, Bytes::from(review.to_string())).await;
         let answer: Value = serde_json::from_slice(&answer.body).expect("JSON");
         assert_eq!(answer["response"]["allowed"], true);
@@ -150,7 +151,7 @@ impl Replica {
     }
 
     async fn asked(&self, review: &Value) -> Value {
-        let called = WebhookPath { kind: Kind::Validate, resources: Arc::new(["pods/eviction".to_owned()]) };
+        let called = WebhookPath { kind: Kind::Validate, resources: Arc::new(["pods/eviction".to_owned()]), is_required: false };
         let answer = self.webhook.handle(called, Bytes::from(review.to_string())).await;
         assert_eq!(answer.status, 200);
         serde_json::from_slice::<Value>(&answer.body).expect("JSON")["response"].take()

@@ -1,9 +1,11 @@
 //! The objects that questions are about, with only the fields that are needed.
 
+use std::sync::Arc;
+
 use guardian_cluster::condition::{Condition, is_true};
 use guardian_core::admission::{Pod, StoredObject};
 use guardian_core::recognition::Footprint;
-use guardian_objects::{StatefulSet, named, names, retention};
+use guardian_objects::{StatefulSet, named, names};
 use k8s_openapi::api::apps::v1::StatefulSet as CoreStatefulSet;
 use k8s_openapi::api::core::v1::Pod as CorePod;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
@@ -56,7 +58,10 @@ impl SlimSet {
     }
 
     pub(super) fn known(self) -> StoredObject {
-        let set = self.without_metadata();
+        let metadata = ObjectMeta { managed_fields: None, ..self.metadata };
+        let set = Arc::new(StatefulSet::from_json(
+            json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": metadata, "spec": self.spec}),
+        ));
         let guarded = set.template().annotation(names::INJECTED).is_some();
         let containers = set.pod_spec().containers();
         let selector = LabelSelector::deserialize(set.selector().as_json()).ok();
@@ -67,8 +72,8 @@ impl SlimSet {
             selector: selector.map(|selector| selector.to_string()).unwrap_or_default(),
             guarded,
             unguarded_containers: (!guarded && !containers.is_empty()).then(|| json!(containers).to_string()),
-            lost_at_zero: retention::lost_at_zero(&set),
-            ..known(self.metadata)
+            whole: Some(Arc::clone(&set)),
+            ..known(metadata)
         }
     }
 }

@@ -10,12 +10,13 @@ use guardian_core::admission::{Author, ClusterFacts, Limits, Members, Question, 
 use guardian_core::backup::announcement::{self, Announcement};
 use guardian_core::ledger::{NAME_PREFIX, State, name_for};
 use guardian_core::policy::Policies;
-use guardian_objects::names;
+use guardian_objects::{Object, names};
 use k8s_openapi::api::authorization::v1::{ResourceAttributes, SubjectAccessReview, SubjectAccessReviewSpec};
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
 use k8s_openapi::api::scheduling::v1::PriorityClass;
 use kube::api::{ListParams, PostParams};
 use kube::{Api, ResourceExt as _};
+use serde_json::json;
 use tokio::time::{Instant, timeout_at};
 
 use super::Store;
@@ -23,7 +24,7 @@ use super::objects::{SlimPod, SlimSet, is_name, known};
 
 impl Store {
     /// Asks the API server a question that a review has raised, and returns `facts` with the answer; `None` if it does not help or
-    /// is not there by `deadline`. For the questions on which a guarded update depends, the facts say if the API server is overloaded.
+    /// is not there by `deadline`. For the questions on which a guarded update or a refusal depends, the facts say if the API server is overloaded.
     pub async fn ask(
         &self,
         question: &Question,
@@ -105,6 +106,10 @@ impl Store {
                     facts.ledger = Some(self.ledger(namespace, set).await?.unwrap_or_default());
                     Ok(true)
                 }
+                Question::ConfigMaps(names) => {
+                    facts.config_maps = Some(self.config_maps(namespace, names).await?.into());
+                    Ok(true)
+                }
                 Question::Surroundings => {
                     facts.surroundings = self.surroundings(review).await?;
                     Ok(facts.surroundings.is_some())
@@ -144,8 +149,9 @@ impl Store {
                 true
             }
         };
-        let decides_update = matches!(question, Question::Set(_) | Question::Controller);
-        (is_api_overloaded && decides_update).then_some(ClusterFacts { is_api_overloaded, ..facts })
+        let is_decisive =
+            matches!(question, Question::Set(_) | Question::Controller | Question::Ledger(_) | Question::Surroundings);
+        (is_api_overloaded && is_decisive).then_some(ClusterFacts { is_api_overloaded, ..facts })
     }
 
     async fn policies(&self, namespace: &str) -> Arc<Option<(Policies, bool)>> {
@@ -248,6 +254,19 @@ impl Store {
         let ordinal = |pod: &SlimPod| pod.name_any().strip_prefix(set)?.strip_prefix('-')?.parse::<u32>().ok();
         let pods = pods.items.into_iter().filter_map(|pod| Some((ordinal(&pod)?, pod.into()))).collect();
         Ok(ledger.map(|ledger| Members { pods, ledger }))
+    }
+
+    /// Those of these ConfigMaps that exist.
+    async fn config_maps(&self, namespace: &str, names: &[String]) -> kube::Result<Vec<Object>> {
+        let api: Api<ConfigMap> = Api::namespaced(self.client.clone(), namespace);
+        let mut found = Vec::new();
+        for name in names.iter().filter(|name| is_name(name)) {
+            let maps = api.list(&ListParams::default().fields(&format!("metadata.name={name}"))).await?;
+            let as_object =
+                |map: ConfigMap| json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}, "data": map.data});
+            found.extend(maps.into_iter().map(as_object).map(Object::from_json));
+        }
+        Ok(found)
     }
 
     /// What the ledger of a StatefulSet says; `None` if it has none that can be read.

@@ -1,4 +1,4 @@
-//! The StatefulSets, PVCs and ledgers beside a new StatefulSet, which show whether it has a predecessor.
+//! The StatefulSets, PVCs and ledgers beside a StatefulSet that is created or deleted, which show whether it has a predecessor or a successor.
 
 use std::sync::Arc;
 

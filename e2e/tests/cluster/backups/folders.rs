@@ -96,7 +96,7 @@ fn assert_refused(done: &Done, words: &str) {
 fn commands_with_sandboxes(ns: &Namespace) -> [String; 3] {
     let name = &ns.name;
     [
-        format!("guardian drill -f <({}) -f {POLICY} --incident crash", release(ns)),
+        format!("guardian drill -f <({}) -f {POLICY} --incident crash {UNISOLATED}", release(ns)),
         format!("guardian migrate -n {name} {SET} --image postgres:17 {UNISOLATED}"),
         format!("guardian restore dump -n {name} {SET} --backup latest --to earlier {UNISOLATED}"),
     ]

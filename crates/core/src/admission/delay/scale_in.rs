@@ -4,17 +4,18 @@
 //! The hook is `leave` if some replicas stay. A scale-in to zero is a shutdown, with a hook of that name: no member leaves the cluster.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use guardian_objects::{names, retention};
 
 use crate::admission::facts::{ClusterFacts, StoredObject};
-use crate::admission::guard;
 use crate::admission::managers::keeps_managers;
 use crate::admission::patch::Patch;
 use crate::admission::review::Review;
 use crate::admission::stateful_set::StatefulSet;
 use crate::admission::tree::View;
 use crate::admission::verdict::{Decision, Question, Reason, ScaleIn, Verdict};
+use crate::admission::{guard, scaling};
 use crate::policy::Policy;
 
 const REPLICAS: &str = "/spec/replicas";
@@ -61,8 +62,12 @@ pub(in crate::admission) fn of_set(
     let scaling = Scaling { name: &name, uid: &uid, from, to, annotations: &annotations };
     let is_template_new = !matches!(verdict.reason, Reason::TemplateUnchanged | Reason::Restored);
     let whole = || review.parsed::<guardian_objects::StatefulSet>("object").ok().flatten();
-    let lost_at_zero = shuts_down.then(whole).flatten().and_then(|set| retention::lost_at_zero(&set));
-    scaling.decide(&StoredObject { lost_at_zero, ..old.known() }, review, facts, verdict);
+    scaling.decide(
+        &StoredObject { whole: shuts_down.then(whole).flatten().map(Arc::new), ..old.known() },
+        review,
+        facts,
+        verdict,
+    );
     // The API server refuses such an update, but only after this webhook: no member may leave because of it.
     verdict.scale_in = verdict.scale_in.take().filter(|_| new.keeps_fixed_fields(old));
     // The guard denies another first ordinal.
@@ -99,8 +104,13 @@ impl Scaling<'_> {
         if stored.terminating {
             return;
         }
-        if let Some(lost) = stored.lost_at_zero.as_ref().filter(|_| to == 0 && from > 0) {
-            verdict.warnings.push(format!("StatefulSet {name} loses its data at zero replicas: {lost}"));
+        if let Some(set) = stored.whole.as_ref().filter(|_| to == 0 && from > 0) {
+            // The guard has to see the zero.
+            if scaling::deletes_data_at_zero(set, self.annotations, policy) {
+                return;
+            }
+            let lost = retention::lost_at_zero(set);
+            verdict.warnings.extend(lost.map(|lost| format!("StatefulSet {name} loses its data at zero replicas: {lost}")));
         }
         // Without the guardian's part in the template, no hook can run in the pods.
         if !stored.guarded || !delays(policy) {

@@ -4,7 +4,7 @@ use guardian_hook::protocol::Installed;
 use guardian_objects::Container;
 use guardian_objects::names::{ALLOW_DATA_CHANGE_VARIABLE, DATA_FOLDER_VARIABLE};
 
-use super::super::data_change;
+use super::super::template::items;
 use super::draft::Context;
 use crate::recognition;
 
@@ -13,8 +13,18 @@ pub(super) fn change(cx: &Context<'_>, installed: &mut Installed) {
     let hook = cx.policy.hooks.init.as_ref().filter(|hook| hook.mentions(&[ALLOW_DATA_CHANGE_VARIABLE, DATA_FOLDER_VARIABLE]));
     let Some((hook, in_pod)) = hook.zip(installed.hooks.get_mut("init")) else { return };
     let container = Container::from_json(cx.container(Some(hook)).value());
-    let allowed = data_change::is_allowed(cx.set, &container).then(|| "true".to_owned());
+    let allowed = cx.allowance.allows(container.image_tag()).then(|| "true".to_owned());
     for (name, value) in [(ALLOW_DATA_CHANGE_VARIABLE, allowed), (DATA_FOLDER_VARIABLE, recognition::named_folder(&container))] {
         in_pod.env.insert(name.to_owned(), value.unwrap_or_default());
     }
+}
+
+/// The value of the annotation that the record of this template remembers as used.
+pub(super) fn used_allowance(cx: &Context<'_>) -> Option<String> {
+    if !cx.allowance.is_present() {
+        return None;
+    }
+    let containers: Vec<Container> =
+        items(cx.template, "containers").map(|container| Container::from_json(container.value())).collect();
+    cx.allowance.used_by(containers.iter().map(Container::image_tag))
 }

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use guardian_objects::names;
 
+use super::super::allowance::Allowance;
 use super::super::facts::{ClusterFacts, Settings};
 use super::super::limits::Limits;
 use super::super::record::{InjectionRecord, Scalar, ScalarPath, Scalars};
@@ -27,6 +28,8 @@ pub(in crate::admission) struct Context<'a> {
     pub(in crate::admission) init_resources: Option<View<'a>>,
     /// Whether the template already has the PriorityClass of the built-in policies.
     pub(in crate::admission) has_default_priority: bool,
+    /// Whether this change may give the data another version or folder.
+    pub(in crate::admission) allowance: &'a Allowance,
     pub(in crate::admission) facts: &'a ClusterFacts,
     pub(in crate::admission) settings: &'a Settings,
 }

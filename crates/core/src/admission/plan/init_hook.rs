@@ -4,13 +4,14 @@ use std::borrow::Cow;
 use std::path::Path;
 use std::time::Duration;
 
-use guardian_hook::protocol::{FOREVER, GATE};
+use guardian_hook::protocol::{EXIT_IF_EMPTY, FOREVER, GATE, IF_EMPTY};
 use guardian_objects::names;
 
 use super::super::digest::{self, digest};
 use super::super::template::{is_named, items, list};
 use super::super::tree::View;
 use super::draft::{Context, Draft, InitContainer, MOUNT, resources};
+use crate::policy::START_WAIT;
 
 /// Fields that are copied from the application's container, so that the hook has the same environment.
 const COPIED: [&str; 7] = ["image", "imagePullPolicy", "env", "envFrom", "workingDir", "securityContext", "volumeDevices"];
@@ -20,6 +21,9 @@ pub(super) fn change(cx: &Context<'_>, place: usize, draft: &mut Draft<'_>) -> R
     let Some(hook) = cx.policy.init_container_hook() else { return Ok(()) };
     let application = Some(cx.container(Some(hook))).filter(|found| !found.is_null()).unwrap_or_else(|| cx.container(None));
     let mut command = match cx.policy.hooks.start_wait() {
+        Duration::ZERO if cx.policy.role.is_some() && hook.mentions(&[EXIT_IF_EMPTY]) => {
+            format!(r#"init","{IF_EMPTY}","{}s"#, START_WAIT.as_secs())
+        }
         Duration::ZERO => "init".to_owned(),
         Duration::MAX => format!(r#"init","--wait","{FOREVER}"#),
         wait if wait.subsec_nanos() == 0 => format!(r#"init","--wait","{}s"#, wait.as_secs()),

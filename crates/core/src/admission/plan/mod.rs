@@ -111,6 +111,7 @@ fn change<'a>(cx: &Context<'a>, draft: &mut Draft<'a>) -> Result<Wanted<'a>, Str
         parts: init_containers.iter().map(|c| (c.name.into(), format!("{:016x}", c.digest))).collect(),
         scalars: std::mem::take(&mut draft.scalars),
         serving: cx.policy.traffic.is_some(),
+        allowed: data_check::used_allowance(cx),
     };
     let volume = if cx.policy.inject.in_memory { VOLUME_IN_MEMORY } else { VOLUME };
     Ok(Wanted { init_containers, place, volume, record })

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use guardian_hook::protocol::{Installed, SPEC_VARIABLE};
 use guardian_objects::{PodTemplate, StatefulSet, names};
 use jiff::SignedDuration;
 use serde_json::{Value, json};
@@ -185,4 +186,31 @@ fn an_upgrade_without_a_way_back_is_admitted_with_the_last_backup() {
         "{said}"
     );
     assert!(warnings(None).ends_with("knows no backup"));
+}
+
+#[test]
+fn the_annotation_allows_one_change_and_the_refusal_names_the_value_for_another() {
+    let known = ClusterFacts {
+        namespaces: [("redis".to_owned(), StoredObject::default())].into(),
+        ..facts(Some(&policy("from: postgres-basic")))
+    };
+    let apply = |stored: &Value, words: &str, value: &str| {
+        let (mut body, _) = request("17/a!*", words, &json!({"metadata": {"annotations": {(names::ALLOW_DATA_CHANGE): value}}}));
+        body["request"]["oldObject"]["spec"]["template"] = stored.clone();
+        let set = super::patched(&body["request"]["object"], &super::ask(&body.to_string(), &known, "guardian:1"));
+        body["request"]["object"] = set.clone();
+        (set["spec"]["template"].clone(), validate(&Review::parse(&body.to_string()).unwrap(), &known, NOW).decision)
+    };
+    let skips_check = |template: &Value| {
+        let variables = guardian_test_json::list(template, "/spec/initContainers/0/env");
+        let spec = variables.iter().find(|variable| variable["name"] == SPEC_VARIABLE).unwrap()["value"].as_str().unwrap();
+        Installed::decode(spec.as_bytes()).unwrap().hooks["init"].env[names::ALLOW_DATA_CHANGE_VARIABLE] == "true"
+    };
+    let (first, decision) = apply(&template("17/a"), "18/b", "18");
+    assert!(decision == Decision::Allowed && skips_check(&first));
+    let (second, decision) = apply(&first, "18/c", "18");
+    assert!(matches!(&decision, Decision::Denied { message, .. } if message.contains("allow-data-change=18/2")), "{decision:?}");
+    assert!(!skips_check(&second));
+    let (third, decision) = apply(&first, "18/c", "18/2");
+    assert!(decision == Decision::Allowed && skips_check(&third));
 }

@@ -26,7 +26,8 @@ fn ask(body: &str, facts: &ClusterFacts) -> Verdict {
 fn all_known(rest: &str) -> ClusterFacts {
     let known = |name: &str| BTreeMap::from([(name.to_owned(), StoredObject::default())]);
     let sets = BTreeMap::from([("redis".to_owned(), known("redis"))]);
-    ClusterFacts { sets, namespaces: known("redis"), ..facts(Some(&policy(rest))) }
+    let (ledger, surroundings) = (Some(std::sync::Arc::default()), Some(crate::succession::Surroundings::default()));
+    ClusterFacts { sets, namespaces: known("redis"), ledger, surroundings, ..facts(Some(&policy(rest))) }
 }
 
 fn with_replicas(replicas: i64) -> String {
@@ -103,18 +104,6 @@ fn a_request_cannot_excuse_itself_but_by_the_hold() {
     for (metadata, reason) in cases {
         let request = body("StatefulSet", "UPDATE", &lowered(metadata.clone()), &old.to_string());
         assert_eq!(ask(&request, &facts).reason, reason, "{metadata}");
-    }
-}
-
-#[test]
-fn a_deletion_that_takes_the_volumes_along_says_so() {
-    let facts = all_known("");
-    for (when, warned) in [("whenDeleted", true), ("whenScaled", false)] {
-        let spec = json!({"volumeClaimTemplates": [{"metadata": {"name": "data"}}], "persistentVolumeClaimRetentionPolicy": {when: "Delete"}});
-        let set = json!({"metadata": {"name": "redis"}, "spec": spec}).to_string();
-        let verdict = ask(&body("StatefulSet", "DELETE", "null", &set), &facts);
-        assert_eq!(verdict.decision, Decision::Allowed);
-        assert_eq!(verdict.warnings.iter().any(|warning| warning.contains("whenDeleted` is Delete")), warned, "{verdict:?}");
     }
 }
 

@@ -13,6 +13,7 @@ mod hostile;
 mod in_sync;
 mod left_alone;
 mod limits;
+mod losses;
 mod mounts;
 mod pinned;
 mod priority;

@@ -231,18 +231,22 @@ fn a_dry_run_shows_the_requested_number_to_flux_and_argo_cd() {
 /// With a hook that delays the request, and without one.
 #[test]
 fn a_request_for_zero_replicas_is_told_what_would_be_lost() {
-    let lost = "whenScaled` is Delete";
-    for hook in ["shutdown", "rejoin"] {
-        let mut known = known(&format!("hooks: {{{hook}: {{command: [a]}}}}"));
-        known.sets.get_mut("redis").unwrap().get_mut("sts").unwrap().lost_at_zero = Some(lost.to_owned());
-        for (kind, to, told) in [("Scale", 0, true), ("Scale", 1, false), ("StatefulSet", 0, true), ("StatefulSet", 1, false)] {
+    let claims = json!([{"metadata": {"name": "data"}}]);
+    let spec = json!({"volumeClaimTemplates": claims, "persistentVolumeClaimRetentionPolicy": {"whenScaled": "Delete"}});
+    for (hook, is_cache) in [("shutdown", true), ("rejoin", true), ("shutdown", false)] {
+        let mut known = known(&format!("hooks: {{{hook}: {{command: [a]}}}}\ncache: {is_cache}"));
+        let stored = guardian_objects::StatefulSet::from_json(json!({"spec": spec}));
+        known.sets.get_mut("redis").unwrap().get_mut("sts").unwrap().whole = Some(stored.into());
+        for (kind, to) in [("Scale", 0), ("Scale", 1), ("StatefulSet", 0), ("StatefulSet", 1)] {
             let [mut old, mut new] = [5, to].map(|replicas| object(kind, replicas));
             for set in [&mut old, &mut new].into_iter().filter(|_| kind == "StatefulSet") {
-                set["spec"]["volumeClaimTemplates"] = json!([{"metadata": {"name": "data"}}]);
-                set["spec"]["persistentVolumeClaimRetentionPolicy"] = json!({"whenScaled": "Delete"});
+                json_patch::merge(set, &json!({"spec": spec}));
             }
             let verdict = updated(kind, "ann", (&old, &new), &known);
-            assert_eq!(verdict.warnings.iter().any(|warning| warning.contains(lost)), told, "{hook}, {kind}: to {to}");
+            let is_told = verdict.warnings.iter().any(|warning| warning.contains("whenScaled` is Delete"));
+            assert_eq!(is_told, to == 0 && is_cache, "{hook}, {kind}: to {to}");
+            // The guard refuses the zero of a database, so it must see that zero.
+            assert!(is_cache || patched(&new, &verdict)["spec"]["replicas"] == to, "{kind}: to {to}");
         }
     }
 }

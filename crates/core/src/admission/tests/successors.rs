@@ -35,9 +35,14 @@ fn the_denial_names_the_pvc_and_an_annotation_that_works_and_makes_no_tool_recre
 }
 
 #[test]
-fn while_the_predecessor_exists_there_is_only_a_warning() {
-    let verdict = verdict(&json!({}), |facts| facts.surroundings.as_mut().unwrap().sets.push(left_by(&json!({})).1));
-    assert!(verdict.decision == Decision::Allowed && verdict.warnings[0].contains("replaces db"), "{verdict:?}");
+fn while_the_predecessor_exists_only_a_successor_with_its_selector_or_service_is_denied() {
+    let beside = |more: &Value| verdict(more, |facts| facts.surroundings.as_mut().unwrap().sets.push(left_by(&json!({})).1));
+    let second = beside(&json!({}));
+    assert!(second.decision == Decision::Allowed && second.warnings[0].contains("replaces db"), "{second:?}");
+    for spec in [json!({"serviceName": "db"}), json!({"selector": {"matchLabels": {"app": "db"}}})] {
+        let Decision::Denied { message, .. } = beside(&json!({"spec": spec})).decision else { panic!("{spec} is allowed") };
+        assert!(message.contains("helm rollback") && message.contains("allow-empty-start=db"), "{message}");
+    }
 }
 
 #[test]

@@ -18,7 +18,12 @@ impl SetSummary {
             Some(crash) => format!("kubectl -n {namespace} logs {} -c {}", pod.name, crash.container),
             None => format!("kubectl -n {namespace} describe pod {}", pod.name),
         };
-        let remedy = format!("Find the cause with `{command}`");
+        let all_down = self
+            .remedies
+            .and_then(|remedies| remedies.all_down.as_ref())
+            .filter(|_| pod.crash.is_some() && !has_other_copy && self.object.replicas() > 1);
+        let remedy =
+            format!("Find the cause with `{command}`{}", all_down.map(|remedy| format!(". {remedy}")).unwrap_or_default());
         let quotation = self.last_message(pod).map(|line| format!(". Its log says: {line}")).unwrap_or_default();
         let problem = match advice {
             Some(advice) => Problem::quoting(Kind::PodStuck, format!("{}: {what}{advice}", pod.name)),

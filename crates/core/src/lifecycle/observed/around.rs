@@ -63,6 +63,8 @@ pub struct Service {
     pub ours: bool,
     /// Whether it gives pods their DNS names, or also sends to pods that are not ready. No pod may be missing from such a Service.
     pub names_pods: bool,
+    /// Whether it has no address of its own.
+    pub is_headless: bool,
     /// The role that it selects, if it selects one.
     pub role: Option<String>,
     /// The name of the only pod that it selects, if its selector has a pod's name or index.

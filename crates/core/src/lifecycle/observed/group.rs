@@ -24,6 +24,8 @@ pub struct GroupMember {
     pub is_outdated: bool,
     /// A pod that is not back from what happened to it last, and what it lacks.
     pub missing: Option<String>,
+    /// A pod that has the data, if all its pods are replicas.
+    pub replica_with_data: Option<String>,
     /// Its latest request for the turn.
     pub turn: Option<Turn>,
 }

@@ -32,6 +32,8 @@ pub struct OwnData {
     pub has_data: bool,
     /// `emptied`: when the empty file was written that the server has loaded.
     pub emptied: Option<Timestamp>,
+    /// `outdated: yes`: the server has loaded data that lacks writes which its replicas had.
+    pub is_outdated: bool,
     /// `persistence: none`: the server keeps nothing across a restart.
     pub is_volatile: bool,
     /// Whether the same container has printed another token before. Then a client has replaced it, as the import of a full dump does in MySQL.
@@ -45,13 +47,15 @@ impl Identity {
         if let Some(word) = word(output.trim()).filter(|word| !word.ends_with(':')) {
             return Some(Self::Shared(word));
         }
-        let mut own = OwnData { created: None, has_data: true, emptied: None, is_volatile: false, is_imported: false };
+        let mut own =
+            OwnData { created: None, has_data: true, emptied: None, is_outdated: false, is_volatile: false, is_imported: false };
         let mut says_something = false;
         for (key, value) in output.lines().filter_map(|line| line.split_once(':')) {
             match (key.trim(), value.trim()) {
                 ("created", token) => own.created = Some(word(token)?),
                 ("size", size) => own.has_data = size.parse::<u64>().ok()? > 0,
                 ("emptied", seconds) => own.emptied = Some(Timestamp::from_second(seconds.parse().ok()?).ok()?),
+                ("outdated", answer) => own.is_outdated = answer == "yes",
                 ("persistence", kind) => own.is_volatile = kind == "none",
                 _ => continue,
             }
@@ -84,7 +88,14 @@ mod tests {
         let (created, emptied) = (Some("a".to_owned()), Timestamp::from_second(9).ok());
         assert_eq!(
             Identity::parse("created: a\r\nlater: key\nsize: 0\nemptied: 9\npersistence: none\n"),
-            Some(Identity::Own(OwnData { created, has_data: false, emptied, is_volatile: true, is_imported: false }))
+            Some(Identity::Own(OwnData {
+                created,
+                has_data: false,
+                emptied,
+                is_outdated: false,
+                is_volatile: true,
+                is_imported: false
+            }))
         );
         assert_eq!(Identity::parse("created: a\nsize: 1"), Identity::parse("created: a"), "without a size, it has data");
         let long = "a".repeat(LONGEST + 1);

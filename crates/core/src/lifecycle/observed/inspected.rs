@@ -10,6 +10,8 @@ const KEYS: [&str; 4] = ["folder", "blocks", "needs", "version"];
 const UNNAMED: &str = "unnamed";
 /// The most characters of a text that are kept, because the ledger has little room.
 const LONGEST: usize = 800;
+/// Each pod may have a shard, so this text is shorter.
+const LONGEST_SHARD: usize = 60;
 /// The most findings, settings or limits of one answer that are kept.
 const MOST: usize = 8;
 /// The limits for the names of the options in configuration files.
@@ -25,6 +27,8 @@ pub struct Inspected {
     pub server: Server,
     /// The rule and the text of each warning and error.
     pub findings: Vec<(String, String)>,
+    /// The part of the data that has to move to other pods before a scale-in removes this one.
+    pub shard: Option<String>,
     /// The bytes of memory to which the server restricts itself.
     pub memory_limit: Option<u64>,
     /// Whether `inspect` has not answered, or has printed `partial`, so that its earlier findings may still hold.
@@ -96,6 +100,9 @@ impl Inspected {
         match key {
             "version" => server.version = Some(value),
             "memory" => self.memory_limit = value.parse().ok(),
+            "shard" => self.shard = Some(value.chars().take(LONGEST_SHARD).collect()),
+            "primaries" => server.has_several_primaries = value == "several",
+            "collations" => server.sorts_without_libc = value == "independent",
             "partial" => self.is_partial = true,
             "libc" => server.libc = Some(value),
             "folder" if server.other_folders.len() < MOST => server.other_folders.extend(server.folder.replace(value)),

@@ -7,7 +7,7 @@ mod failing;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::roles;
-use crate::finding::{DATA_NOT_ON_VOLUME, NOT_CHECKED, PASSWORD_REJECTED};
+use crate::finding::{DATA_NOT_ON_VOLUME, LOSES_WRITES, NOT_CHECKED, PASSWORD_REJECTED};
 use crate::ledger::{Inspection, Record, Reported, Server, Verdict};
 use crate::lifecycle::driver::change::Change;
 use crate::lifecycle::driver::step::Step;
@@ -27,6 +27,7 @@ pub(crate) fn store(view: &View<'_>, decision: &mut Decision) {
         Some(_) => Inspection {
             server: server(&answers, view, policy).or_else(|| before.server.clone()),
             findings: findings(&answers, view),
+            shards: shards(&answers, view),
             ..before.clone()
         },
         None => Inspection::default(),
@@ -70,6 +71,21 @@ fn server(answers: &Answers<'_>, view: &View<'_>, policy: &Policy) -> Option<Ser
     })
 }
 
+/// A pod that does not answer keeps its shard, because its data has not moved.
+fn shards(answers: &Answers<'_>, view: &View<'_>) -> BTreeMap<u32, String> {
+    let mut shards = view.ledger.inspection.shards.clone();
+    for (ordinal, answer) in answers {
+        if let Some(shard) = &answer.shard {
+            shards.insert(*ordinal, shard.clone());
+        } else if !answer.is_partial {
+            shards.remove(ordinal);
+        }
+    }
+    let ordinals = &view.observed.set.ordinals;
+    shards.retain(|ordinal, _| ordinals.contains(ordinal) || ordinals.is_empty());
+    shards
+}
+
 fn findings(answers: &Answers<'_>, view: &View<'_>) -> Vec<Reported> {
     let ordinals = &view.observed.set.ordinals;
     let mut all = view.ledger.inspection.findings.clone();
@@ -109,6 +125,9 @@ fn findings_of_pod(ordinal: u32, answer: &Inspected, view: &View<'_>) -> Vec<(St
     let mut findings = Vec::from_iter(answer.findings.iter().cloned());
     let (Some(policy), Some(pod)) = (view.policy, view.observed.pods.get(&ordinal)) else { return findings };
     let is_built_in = policy.engine().is_some();
+    if policy.cache {
+        findings.retain(|(rule, _)| !is_built_in || rule != LOSES_WRITES);
+    }
     if policy.cache || view.observed.set.claim_mounts().next().is_none() {
         findings.retain(|(rule, _)| !is_built_in || rule != DATA_NOT_ON_VOLUME);
     } else if findings.iter().all(|(rule, _)| rule != DATA_NOT_ON_VOLUME) {

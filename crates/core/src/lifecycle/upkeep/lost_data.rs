@@ -11,14 +11,14 @@ use std::collections::BTreeSet;
 
 use jiff::SignedDuration;
 
+use super::topology;
 use crate::ledger::{DataLoss, Fingerprint, KnownData};
 use crate::lifecycle::driver::change::Change;
 use crate::lifecycle::driver::step::Step;
 use crate::lifecycle::driver::view::{Decision, View};
 use crate::lifecycle::observed::{Identity, IdentityReport};
+use crate::role::is_replica;
 
-/// The usual roles of a pod that has only a copy of the data.
-const REPLICAS: [&str; 6] = ["replica", "standby", "secondary", "slave", "follower", "member"];
 /// How long one of several pods may be a primary with other data. Sentinel and the scripts of charts need a moment to make it a replica.
 const SETTLES_WITHIN: SignedDuration = SignedDuration::from_secs(30);
 
@@ -34,6 +34,7 @@ pub(crate) fn notice(view: &View<'_>, decision: &mut Decision) {
     let (before, mut data) = (&view.ledger.data, view.ledger.data.clone());
     let Some(policy) = view.policy else { return };
     data.is_cache = policy.cache;
+    data.topology = topology::learn(view);
     data.has_only_replicas = has_only_replicas(view).unwrap_or(data.has_only_replicas);
     data.has_replicated |= copies_another_set(view);
     if policy.identity.is_none() {
@@ -142,10 +143,6 @@ fn elsewhere(view: &View<'_>, ordinal: Option<u32>) -> Vec<String> {
          backup with `--set-aside --accept-loss`.".to_owned()
     });
     of_template.into_iter().chain(of_replicas).chain(rescue).collect()
-}
-
-fn is_replica(role: &str) -> bool {
-    REPLICAS.contains(&role)
 }
 
 /// `None` while a pod has no role. A StatefulSet that has had a primary does not count, because its replicas only wait for the next one.

@@ -12,6 +12,7 @@
 //! | `backups` | records when backups are due |
 //! | `protection` | records whether the namespace is protected from deletion |
 //! | `lost_data` | notices that the database has other data than before |
+//! | `topology` | stores how clients reach the pods, and reports separate databases behind one Service |
 //! | `inspection` | stores the problems and facts that the database reports |
 //! | `capacity` | stores the use of disk space and memory, and reports what is running out |
 //! | `members` | lists the members for the programs in the pods |
@@ -33,6 +34,7 @@ pub(super) mod readiness;
 pub(super) mod roles;
 pub(super) mod stuck;
 pub(super) mod switching;
+pub(super) mod topology;
 pub(super) mod update_labels;
 pub(super) mod writes;
 

@@ -238,6 +238,11 @@ fn remember(view: &View<'_>, policy: &Policy, changes: &BTreeMap<u32, Option<Str
     }
 }
 
+/// Whether this is the role of the primary.
+pub(crate) fn is_primary(policy: &Policy, role: &str) -> bool {
+    names(policy).contains(&role)
+}
+
 /// The names of the primary's role: the role that `switchover` moves, else the one in `update.last`, else the usual ones.
 fn names(policy: &Policy) -> Vec<&str> {
     let moved = policy.hooks.switchover.as_ref().and_then(Hook::role);

@@ -132,6 +132,12 @@
 - {case: traffic of a Service with another name, policy: {traffic: {services: [clinets]}}, set: {spec.serviceName: ''},
    service: {metadata.name: clients, spec: {selector: {app: db}}}, finds: [traffic-not-selected Policy(0)]}
 - {case: traffic of a Service that is not given, policy: {traffic: {services: [clients]}}, finds: [service-not-given Policy(0)]}
+- {case: servers that do not replicate behind one Service, policy: {from: redis-basic}, set: {spec.serviceName: '', container.image: 'redis:7'},
+   service: &clients {metadata.name: clients, spec: {selector: {app: db}}}, finds: [separate-databases Service(0) spec.selector]}
+- {case: shards behind a headless Service, policy: {from: redis-basic}, set: {container.image: 'redis:7'}}
+- {case: writers that reach a replica, policy: {from: redis-basic}, service: *clients, finds: [service-leads-to-replica Service(0) spec.selector],
+   set: &replicating {spec.serviceName: '', container.image: 'redis:7', container.args: [--replicaof, db-0.db, '6379']}}
+- {case: readers that reach every pod, policy: {from: redis-basic}, set: *replicating, service: {metadata.name: db-read, spec: {selector: {app: db}}}}
 - {case: no resources, set: {container.resources: {requests: {cpu: '1'}}}, finds: [no-resources Set(0) spec.template.spec.containers.0]}
 - {case: 'no resources where the hooks run, behind a sidecar', policy: {container: db},
    set: {pod.containers: [{name: proxy, resources: {limits: {memory: '1Gi'}}}, {name: db}]},
@@ -306,9 +312,12 @@
 - {case: a guarded update with the strategy Recreate, policy: {update: {strategy: guarded}}, set: {spec.updateStrategy: {type: Recreate}},
    finds: [update-by-recreate Set(0) spec.updateStrategy]}
 - {case: all at once with the strategy Recreate, policy: {update: {strategy: recreate}}, set: {spec.updateStrategy: {type: Recreate}}}
-- {case: a server that is older than the policy supports, policy: {from: redis}, set: {container.image: 'redis:6.2.7'},
+- {case: a server that is older than the policy supports, policy: {from: redis, cache: true}, set: {container.image: 'redis:6.2.7'},
    finds: [server-too-old Set(0) spec.template.spec.containers]}
-- {case: the oldest server that the policy supports, policy: {from: redis}, set: {container.image: 'redis:7.0.1'}}
+- {case: the oldest server that the policy supports, policy: {from: redis, cache: true}, set: {container.image: 'redis:7.0.1'}}
+- {case: a full policy for a Redis without an append-only file, policy: {from: redis}, set: {container.image: 'redis:7'},
+   finds: [crash-loses-writes Set(0) spec]}
+- {case: a full policy for a Redis with that file, policy: {from: redis}, set: {container.image: 'redis:7', container.args: [--appendonly, 'yes']}}
 - {case: what an engine needs, policy: {from: redis}}
 - {case: data outside of the volume, policy: {from: kafka, with: {dataFolder: /database}}, set: {spec.podManagementPolicy: Parallel},
    finds: [engine-cannot-work Set(0) spec]}

@@ -19,6 +19,9 @@ pub struct Card {
     pub notes: String,
     /// Whether the chart or the policy forms the cluster.
     pub level: Level,
+    /// Whether it gets no new features, so that `guardian new` chooses it only on request.
+    #[serde(default)]
+    pub frozen: bool,
     /// How its database is recognised. Of the policies for one database, the usual basic one has this key.
     pub database: Option<Description>,
     /// In the other policies: the name of that one.

@@ -47,6 +47,18 @@ pub struct Description {
     pub durability: Option<Durability>,
     /// Its images that have no `/bin/sh`.
     pub without_shell: Option<WithoutShell>,
+    /// What `status` advises under a basic policy, where the usual advice would not work.
+    pub remedies: Remedies,
+}
+
+/// What a person has to do, each as sentences without the last full stop.
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "camelCase", default)]
+pub struct Remedies {
+    /// For a member whose files are lost or damaged, if new volumes are not enough.
+    pub lost_member: Option<String>,
+    /// For a cluster whose members do not start by themselves after all have stopped.
+    pub all_down: Option<String>,
 }
 
 /// What points to a database in a container.

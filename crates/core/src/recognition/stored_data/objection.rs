@@ -35,6 +35,11 @@ pub(crate) enum Objection {
     )]
     Libc { from: String, to: &'static str },
     #[error(
+        "the image moves from {from} to {to}, whose libraries can sort text differently, so indexes can miss rows. Keep a tag for {from}, or \
+         move the data with `guardian migrate`, which builds the indexes anew"
+    )]
+    Distribution { from: &'static str, to: &'static str },
+    #[error(
         "the data is in {from}, but the server would look in {to}, and start empty. Keep the data folder and the volume's mount as they are, or move the data with `guardian migrate`"
     )]
     Moves { from: String, to: String },

@@ -14,6 +14,22 @@ use crate::recognition::{Launch, database};
 
 /// The C library of the images whose tag has [`ALPINE`].
 pub(super) const MUSL: &str = "musl";
+
+/// Each release of a distribution has its own version of glibc and ICU. These are the words for it in tags.
+const DISTRIBUTIONS: [(&str, &[&str]); 12] = [
+    ("Debian 9", &["stretch", "debian-9"]),
+    ("Debian 10", &["buster", "debian-10"]),
+    ("Debian 11", &["bullseye", "debian-11", "debian11"]),
+    ("Debian 12", &["bookworm", "debian-12", "debian12"]),
+    ("Debian 13", &["trixie", "debian-13", "debian13"]),
+    ("Debian 14", &["forky", "debian-14", "debian14"]),
+    ("Ubuntu 20.04", &["focal"]),
+    ("Ubuntu 22.04", &["jammy"]),
+    ("Ubuntu 24.04", &["noble"]),
+    ("UBI 8", &["ubi8"]),
+    ("UBI 9", &["ubi9"]),
+    ("UBI 10", &["ubi10"]),
+];
 const ALPINE: &str = "alpine";
 /// With a file of this kind on its command line, a server may have any data folder.
 const CONFIGURATION_FILE: &str = ".conf";
@@ -131,6 +147,14 @@ impl<'t> StoredData<'t> {
         let usual = self.rules?.libc.as_deref()?;
         let tag = self.container.image_tag();
         (!tag.contains(':')).then_some(if tag.contains(ALPINE) { MUSL } else { usual })
+    }
+
+    /// The release of the distribution that the tag names, if the indexes depend on its C library.
+    pub(super) fn distribution(&self) -> Option<&'static str> {
+        self.rules?.libc.as_ref()?;
+        let tag = format!("-{}-", self.container.image_tag());
+        let is_named = |word: &&str| tag.contains(&format!("-{word}-"));
+        DISTRIBUTIONS.into_iter().find(|(_, words)| words.iter().any(is_named)).map(|(title, _)| title)
     }
 
     /// The C library that the tag suggests, unless the image may be somebody's own one, which can be built on either.

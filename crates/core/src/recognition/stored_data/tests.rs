@@ -381,3 +381,18 @@ fn an_upgrade_is_one_way_if_its_rollback_would_be_refused() {
         assert_eq!(Transition::of(&before, &after, None).one_way().is_some(), is_one_way, "{}", before.container.image());
     }
 }
+
+#[test]
+fn another_release_of_the_distribution_is_refused_unless_no_collation_depends_on_it() {
+    for (old, new, answer, expected) in [
+        ("postgres:15-bookworm", "postgres:15-trixie", "", "from Debian 12 to Debian 13"),
+        ("postgres:15.8-trixie", "postgres:15.9-bullseye", "libc: glibc", "from Debian 13 to Debian 11"),
+        ("bitnami/postgresql:16.1.0-debian-11-r1", "bitnami/postgresql:16.4.0-debian-12-r9", "", "from Debian 11 to Debian 12"),
+        ("postgres:15-bookworm", "postgres:15-trixie", "collations: independent", ""),
+        ("postgres:15.8-bookworm", "postgres:15.9-bookworm", "", ""),
+        ("postgres:15", "postgres:15-trixie", "", ""),
+        ("redis:7.4-bookworm", "redis:7.4-trixie", "", ""),
+    ] {
+        expect(&template(old, ""), &template(new, ""), answer, expected);
+    }
+}

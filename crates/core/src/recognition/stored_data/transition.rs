@@ -44,7 +44,13 @@ impl<'a> Transition<'a> {
 
     /// Why the new template cannot go on with the data.
     pub(crate) fn objection(&self) -> Option<Objection> {
-        let of_image = || self.of_version().or_else(|| self.of_limits()).or_else(|| self.of_options()).or_else(|| self.of_libc());
+        let of_image = || {
+            self.of_version()
+                .or_else(|| self.of_limits())
+                .or_else(|| self.of_options())
+                .or_else(|| self.of_libc())
+                .or_else(|| self.of_distribution())
+        };
         self.folders.0.has_data().then(of_image).flatten().or_else(|| self.of_place())
     }
 
@@ -154,6 +160,12 @@ impl<'a> Transition<'a> {
     fn of_libc(&self) -> Option<Objection> {
         let (from, to) = self.libraries();
         from.zip(to).filter(|(from, to)| from != to).map(|(from, to)| Objection::Libc { from: from.to_owned(), to })
+    }
+
+    fn of_distribution(&self) -> Option<Objection> {
+        let (from, to) = self.old.distribution().zip(self.new.distribution())?;
+        let is_harmless = from == to || self.answer.is_some_and(|server| server.sorts_without_libc);
+        (!is_harmless).then_some(Objection::Distribution { from, to })
     }
 
     fn doubt_about_libc(&self) -> Option<Doubt> {

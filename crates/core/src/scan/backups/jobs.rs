@@ -8,7 +8,9 @@ use serde_json::Value;
 
 use super::foreign::{field, text};
 use super::script::effective_commands;
+use crate::policy::Logic;
 use crate::policy::Schedule;
+use crate::recognition::Database;
 use crate::recognition::{command_line, words};
 use crate::scan::inventory::{Inventory, Kind, full_name};
 use crate::scan::storage::Storage;
@@ -17,7 +19,7 @@ use crate::scan::workload::{Workload, pod_names};
 
 /// For each basic policy, the programs and options that dump its database.
 const DUMPS: [(&str, &[&str]); 8] = [
-    ("postgres-basic", &["pg_dump", "pg_dumpall", "pg_basebackup", "pgbackrest", "backup-push", "barman-cloud-backup"]),
+    ("postgres-basic", &["pg_dump", "pg_dumpall", "pg_basebackup", "backup-push", "barman-cloud-backup"]),
     ("mysql-basic", MYSQL),
     ("galera-basic", MYSQL),
     ("mongodb-basic", &["mongodump"]),
@@ -146,6 +148,19 @@ impl<'i> Jobs<'i> {
     }
 }
 
+/// pgBackRest also has commands that only look, such as `info` and `check`.
+fn runs_pgbackrest_backup(words: &str) -> bool {
+    const COMMANDS: [&str; 7] = ["backup", "info", "check", "expire", "verify", "restore", "stanza-create"];
+    words.split(" pgbackrest ").skip(1).any(|rest| rest.split(' ').find(|word| COMMANDS.contains(word)) == Some("backup"))
+}
+
+/// Whether a command dumps this database.
+pub(super) fn is_dump(command: &str, database: Database) -> bool {
+    let words = spaced([command].into_iter());
+    let mut tools = DUMPS.iter().filter(|(engine, _)| *engine == database.engine.name).flat_map(|(_, tools)| tools.iter());
+    tools.any(|tool| words.contains(&format!(" {tool} ")))
+}
+
 fn pipes_dump_into_server(script: &str) -> bool {
     let parts: Vec<&str> = script.split('|').collect();
     parts.iter().zip(parts.iter().skip(1)).any(|(source, target)| {
@@ -170,7 +185,10 @@ impl Job<'_> {
             (image.contains("backup") || image.contains("dump"))
                 && (names.any(|name| image.contains(name)) || image.starts_with("db-"))
         };
-        tools.any(|tool| self.has(tool)) || self.images.iter().any(is_made_for_it) || is_guardian
+        tools.any(|tool| self.has(tool))
+            || database.has(Logic::Postgres) && runs_pgbackrest_backup(&self.runs)
+            || self.images.iter().any(is_made_for_it)
+            || is_guardian
     }
 
     fn copies(&self) -> bool {
@@ -201,5 +219,14 @@ fn objects<'w>(namespace: &'w str, word: &'w str) -> Vec<(&'w str, &'w str)> {
         [host, second] => vec![(second, host), (namespace, second)],
         [_, host, namespace] => vec![(namespace, host)],
         _ => Vec::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn pgbackrest_counts_only_with_its_command_backup() {
+        assert!(super::runs_pgbackrest_backup(" pgbackrest check pgbackrest --stanza db --type full backup "));
+        assert!(!super::runs_pgbackrest_backup(" pgbackrest info echo last backup pgbackrest check "));
     }
 }

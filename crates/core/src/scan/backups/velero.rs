@@ -6,8 +6,9 @@ use guardian_objects::{LabelSelector, Object};
 use serde_json::Value;
 
 use super::foreign::{field, has, is_off, is_on, list, text};
+use super::jobs::is_dump;
 use crate::policy::Selector;
-use crate::scan::storage::{DataClaim, Storage, Volume};
+use crate::scan::storage::{DataClaim, Storage, Volume, mounts};
 use crate::scan::subject::fits_pattern;
 use crate::scan::workload::Workload;
 
@@ -41,7 +42,14 @@ pub(super) fn takes(schedule: &Object, member: &Workload<'_>, storage: &Storage<
         let is_readable = |claim: &DataClaim<'_>| !opts_out(&claim.labels) && !is_host_path(claim, member);
         takes_pods && is_wanted && !volume.is_host_path && (volume.claims.is_empty() || volume.claims.iter().any(is_readable))
     };
-    storage.each(|volume| is_copied(volume) || volume.claims.iter().any(has_snapshot))
+    let is_taken = |volume: &Volume<'_>| is_copied(volume) || volume.claims.iter().any(has_snapshot);
+    let takes_dump = |command: String| {
+        let has_file = |volume: &Volume<'_>| command.contains(&format!("{}/", volume.path.trim_end_matches('/')));
+        member.database.is_some_and(|database| is_dump(&command, database))
+            && mounts(member).iter().any(|volume| has_file(volume) && is_taken(volume))
+    };
+    let of_pod = member.pod_annotation("pre.hook.backup.velero.io/command").to_owned();
+    storage.each(is_taken) || takes_pods && template.commands_before(member.namespace, &labels).chain([of_pod]).any(takes_dump)
 }
 
 /// Such a policy can tell Velero to skip volumes.
@@ -65,6 +73,17 @@ struct Template<'t>(&'t Value);
 impl Template<'_> {
     fn names(&self, field: &str) -> impl Iterator<Item = &str> {
         list(self.0, field).iter().filter_map(Value::as_str)
+    }
+
+    /// The commands that Velero runs in a pod before it stores the pod's volumes.
+    fn commands_before<'s>(
+        &'s self,
+        namespace: &'s str,
+        labels: &'s BTreeMap<String, String>,
+    ) -> impl Iterator<Item = String> + 's {
+        let applies = move |hook: &&Value| Template(hook).has_namespace(namespace) && Template(hook).selects(labels);
+        let steps = list(self.0, "/hooks/resources").iter().filter(applies).flat_map(|hook| list(hook, "/pre"));
+        steps.map(|step| Template(step).names("/exec/command").collect::<Vec<_>>().join(" "))
     }
 
     fn has_namespace(&self, namespace: &str) -> bool {

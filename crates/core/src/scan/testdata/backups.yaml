@@ -40,6 +40,16 @@
 
 # Velero
 - {case: Velero takes everything, counts: true, objects: [{is: velero}]}
+- case: Velero copies a dump that its hook has made
+  counts: true
+  objects: [{is: velero, spec: {template: {snapshotVolumes: false, hooks: {resources: [{pre: [{exec: {command: [redis-cli, --rdb, /dumps/a]}}]}]}}}}]
+  changes: &dumps
+    /0/spec/template/metadata/annotations: {backup.velero.io/backup-volumes: dumps}
+    /0/spec/template/spec/containers/0/volumeMounts: [{name: data, mountPath: /data}, {name: dumps, mountPath: /dumps}]
+- case: Velero leaves the dump of its hook in the pod
+  counts: false
+  objects: [{is: velero, spec: {template: {snapshotVolumes: false, hooks: {resources: [{pre: [{exec: {command: [redis-cli, --rdb, /tmp/a]}}]}]}}}}]
+  changes: *dumps
 - {case: Velero selects the pods, counts: true,
    objects: [{is: velero, spec: {template: {includedNamespaces: ['sh*'], labelSelector: {matchLabels: {app: db}}}}}]}
 - {case: Velero selects the PVCs, counts: true, objects: [{is: velero, spec: {template: {labelSelector: {matchLabels: {keep: weekly}}}}}],

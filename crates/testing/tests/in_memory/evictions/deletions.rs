@@ -25,7 +25,7 @@ async fn is_allowed(policy: &str, lookup: &str, fault: Fault) -> bool {
         "kind": {"group": "", "version": "v1", "kind": "Pod"}, "resource": {"group": "", "version": "v1", "resource": "pods"},
         "userInfo": {"username": "system:serviceaccount:kube-system:statefulset-controller"},
     }});
-    let called = WebhookPath { kind: Kind::Validate, resources: Arc::new(["pods".to_owned()]) };
+    let called = WebhookPath { kind: Kind::Validate, resources: Arc::new(["pods".to_owned()]), is_required: false };
     let answer = replica.webhook.handle(called, Bytes::from(review.to_string())).await;
     serde_json::from_slice::<Value>(&answer.body).expect("JSON")["response"]["allowed"].as_bool().expect("a decision")
 }

@@ -16,6 +16,7 @@ fn service() -> Service {
         asks: false,
         ours: false,
         names_pods: false,
+        is_headless: false,
         pod: None,
         moved_from: None,
         switch: None,

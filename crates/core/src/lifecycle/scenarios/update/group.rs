@@ -11,6 +11,7 @@ use crate::ledger::{Episode, Record, State, Turn, Verdict};
 use crate::lifecycle::driver::change::Change;
 use crate::lifecycle::driver::step::Step;
 use crate::lifecycle::driver::view::{Decision, Next, View, later};
+use crate::lifecycle::empty_primary::member_with_data;
 use crate::lifecycle::observed::Observed;
 use crate::lifecycle::observed::group::{Grant, GroupMember};
 use crate::lifecycle::upkeep::roles;
@@ -53,6 +54,7 @@ fn member(view: &View<'_>) -> GroupMember {
         rank: if password::has_locked_out(view) { password::AFTER_THE_PRIMARY } else { (order, has_primary) },
         is_outdated: set.revision.is_none() || is_updating(view) || view.updates().is_some() && due(view).next().is_some(),
         missing: health::missing(view),
+        replica_with_data: member_with_data(view, None).filter(|_| view.ledger.data.has_only_replicas),
         turn: view.ledger.turn.clone(),
     }
 }

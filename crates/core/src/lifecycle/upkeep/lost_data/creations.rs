@@ -7,10 +7,11 @@ use std::collections::BTreeMap;
 
 use jiff::SignedDuration;
 
-use super::{Sign, is_replica, is_settled};
+use super::{Sign, is_settled};
 use crate::ledger::{EarlierData, KnownData, MemberData};
 use crate::lifecycle::driver::view::{Decision, View};
 use crate::lifecycle::observed::{Identity, IdentityReport, OwnData};
+use crate::role::is_replica;
 
 /// When to look again at a pod that has not reported its role since its answer.
 const ROLE_AGAIN: SignedDuration = SignedDuration::from_secs(2);
@@ -65,7 +66,11 @@ pub(super) fn compare(view: &View<'_>, data: &mut KnownData, decision: &mut Deci
         if pod.is_primary && is_lost {
             if is_settled(view, pod.report, decision) {
                 let name = view.observed.pod_name(pod.ordinal);
-                let why = format!("pod {name} has started empty, although the database had data");
+                let why = if pod.own.is_outdated {
+                    format!("pod {name} has crashed, and has started with a snapshot that lacks writes which its replicas had")
+                } else {
+                    format!("pod {name} has started empty, although the database had data")
+                };
                 return Some(Sign { why, ordinal: Some(pod.ordinal) });
             }
             continue;

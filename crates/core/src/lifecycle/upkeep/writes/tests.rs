@@ -99,6 +99,7 @@ fn a_service_that_is_pinned_to_a_replica_is_reported_unless_another_one_leads_to
         asks: false,
         ours: false,
         names_pods: false,
+        is_headless: false,
         role: role.map(str::to_owned),
         pod: pod.map(str::to_owned),
         moved_from: None,

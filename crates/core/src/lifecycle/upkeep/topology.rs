@@ -1,0 +1,74 @@
+//! Learns how clients reach the pods, and reports primaries that take the same clients without sharing their data.
+
+use jiff::SignedDuration;
+
+use super::roles;
+use crate::ledger::Topology;
+use crate::lifecycle::driver::view::{Decision, View, later};
+use crate::lifecycle::observed::Pod;
+use crate::reason::Hold;
+use crate::role::is_replica;
+
+/// A new pod may be a primary for this long, until a chart or Sentinel makes it a replica.
+const SETTLES_WITHIN: SignedDuration = SignedDuration::from_secs(45);
+
+/// Returns what the ledger should say. Only a known database on PVCs needs it.
+pub(super) fn learn(view: &View<'_>) -> Topology {
+    let known = view.ledger.data.topology.clone();
+    if view.ledger.data.home.is_none() || view.observed.pods.is_empty() {
+        return known;
+    }
+    let has_service = view.observed.services.iter().any(|service| service.selects);
+    let has_replica = view.observed.pods.values().any(|pod| pod.ready && pod.role.as_deref().is_some_and(is_replica));
+    Topology {
+        has_service: (has_service || known.has_service.is_some()).then_some(has_service),
+        shared_service: shared_service(view).map(str::to_owned),
+        has_replicas: known.has_replicas || has_replica && primaries(view).next().is_some(),
+        ..known
+    }
+}
+
+/// Reports several primaries under a basic policy. Roles with a version are left to [`roles`], which can tell the newest one.
+pub(crate) fn report(view: &View<'_>, decision: &mut Decision) {
+    let server = view.ledger.inspection.server.as_ref();
+    let expects_one_primary = server.is_some_and(|server| !server.has_several_primaries);
+    if !expects_one_primary || !view.policy.is_some_and(|policy| policy.is_basic() && !policy.cache) {
+        return;
+    }
+    let has_version = |ordinal| view.observed.roles.get(&ordinal)?.claim.as_ref()?.0.version;
+    let primaries: Vec<&Pod> =
+        primaries(view).filter(|(ordinal, _)| has_version(*ordinal).is_none()).map(|(_, pod)| pod).collect();
+    let [first, second, ..] = primaries[..] else { return };
+    let consequence = match shared_service(view) {
+        Some(service) => format!("Service {service} sends clients to both"),
+        None if view.ledger.data.topology.has_replicas => "one of them used to be a replica".to_owned(),
+        None => return,
+    };
+    let starts = primaries.iter().flat_map(|pod| pod.containers.values()).filter_map(|container| container.running_since);
+    if let Some(settles) = view.waits_until(starts.max().map(|started| later(started, SETTLES_WITHIN))) {
+        return decision.look_again(settles);
+    }
+    let why = format!(
+        "pods {} and {} are both primaries with data of their own, and {consequence}. Find the pod with the right data, and save \
+         what clients have written to the other. Then make the other pod a replica, or scale the StatefulSet to one pod",
+        first.name, second.name
+    );
+    decision.hold("role", Hold::SeparateDatabases, why);
+}
+
+fn primaries<'v>(view: &View<'v>) -> impl Iterator<Item = (u32, &'v Pod)> + use<'v> {
+    let policy = view.policy;
+    let is_primary = move |role: &str| policy.is_some_and(|policy| roles::is_primary(policy, role));
+    view.observed.staying().filter(move |(_, pod)| pod.ready && pod.role.as_deref().is_some_and(is_primary))
+}
+
+/// A headless Service does not count, because its clients can address each pod by its name.
+fn shared_service<'v>(view: &View<'v>) -> Option<&'v str> {
+    let balancing = view.observed.services.iter().filter(|service| service.selects && !service.is_headless);
+    let mut to_any_primary =
+        balancing.filter(|service| service.pod.is_none() && !service.role.as_deref().is_some_and(is_replica));
+    to_any_primary.next().map(|service| service.name.as_str())
+}
+
+#[cfg(test)]
+mod tests;
