@@ -10,8 +10,8 @@
 # Each round has new databases, whose primaries are on node 1; the guardian is not. A client on node 0 begins to write a new number every 0.2 s.
 # It waits for no earlier attempt, because the timeout of 2 s would then add up to 2 s to a pause.
 # During `cut`, a second one on node 1 writes to the address of the old primary. GUARDIAN is the binary that opts the namespaces in.
-# A second table divides the pauses of the guarded systems into phases, by the times in their history. The systems `postgres-v1` and `redis-v1` have version 1
-# of the built-in policies. The system `unguarded` is a Redis without any failover. CHART names an SVG file for a picture of the first table.
+# A second table divides the pauses of the guarded systems into phases, by the times in their history.
+# The system `unguarded` is a Redis without any failover. CHART names an SVG file for a picture of the first table.
 set -euo pipefail; cd "$(dirname "$0")/../.."
 [ $# -gt 0 ] || set -- postgres patroni redis sentinel unguarded
 systems=() rounds=${ROUNDS:-5} incidents=${INCIDENTS:-killed power cut} guardian=${GUARDIAN:-guardian} work=$(mktemp -d) prefix=''
@@ -64,11 +64,10 @@ client() {                                           # name, node, first number,
 would_be_guarded() { k apply --dry-run=server -f "$1" -o yaml | grep guardian-init; }
 first_pod() {
   kubectl create namespace "$prefix-$system" > /dev/null
-  local example=examples/${system/redis/redis-failover} manifest=benches/failover/$system.yaml version_edit=''
-  [ "$system" = "${system%-v1}" ] || example=${example%-v1} version_edit='/^    from: /s/@.*/@1/'
+  local example=examples/${system/redis/redis-failover} manifest=benches/failover/$system.yaml
   if [ -d "$example" ]; then
     "$guardian" enable "$prefix-$system" > /dev/null
-    within 60 sh -c "sed '$version_edit' $example/policy.yaml | '$guardian' explain --full -f - |
+    within 60 sh -c "'$guardian' explain --full -f $example/policy.yaml |
       sed 's/after: 30s/after: 20s/; s/^\( *\)loss: none/&\n\1recovery: 0s/' | kubectl --namespace $prefix-$system apply -f -"
     manifest=$example/statefulset.yaml
     within 60 would_be_guarded "$manifest"

@@ -6,6 +6,7 @@ notes: |
   etcd has to be configured by ETCD_ variables, because the scripts read them and start etcd with them. It refuses a flag whose variable is set, too.
 level: full
 frozen: true
+canLoseWrites: [rules.majority-lost]
 sameDatabaseAs: etcd-basic
 manifest:
   name: etcd-policy

@@ -6,7 +6,7 @@
 # stop REASON keeps the server from starting, unless its owner has allowed this version and this folder.
 stop() {
   [ -z "${GUARDIAN_ALLOW_DATA_CHANGE:-}" ] || return 0
-  echo "$1 Nothing was changed. Go back to the previous image and folder. To start anyway, annotate the StatefulSet with stateful-guardian.io/allow-data-change=TAG_OF_THE_IMAGE, and run kubectl rollout restart." >&2
+  echo "$1 Nothing was changed. Go back to the previous image and folder. To start anyway, annotate the StatefulSet with stateful-guardian.io/allow-data-change=TAG_OF_THE_IMAGE, or TAG_OF_THE_IMAGE/2 if it has that value already, and run kubectl rollout restart." >&2
   exit 1
 }
 

@@ -6,6 +6,7 @@ notes: |
   ZooKeeper has to start with the configuration that configure.sh writes from /config/zoo.cfg, as in examples/zookeeper.
 level: full
 frozen: true
+canLoseWrites: [rules.majority-lost]
 sameDatabaseAs: zookeeper-basic
 manifest:
   name: zookeeper-policy

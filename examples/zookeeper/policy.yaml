@@ -11,6 +11,8 @@ data:
     apiVersion: stateful-guardian.io/v1alpha1
     kind: GuardianPolicy
     from: zookeeper
+    # After the loss of most volumes, a person decides whether the last member continues alone.
+    without: [rules.majority-lost]
     selector:
       matchLabels:
         app: zookeeper

@@ -16,6 +16,7 @@ use kube::{Api, Resource as _, ResourceExt};
 use serde_json::json;
 
 use super::cluster::{Cluster, Namespaced, call};
+use super::isolation;
 use super::failure::Failure;
 use super::messages::printable;
 use super::set::Set;
@@ -41,13 +42,14 @@ pub(crate) fn tell(plan: &Plan) {
     plan.warnings.iter().for_each(|warning| say!("Warning: {}", printable(warning)));
 }
 
-/// The manifests of `restore --from`. It refuses names that are taken, because applying it would change those objects.
+/// The manifests of `restore snapshot`. It refuses names that are taken, because applying it would change those objects.
 pub(crate) async fn of_snapshot(
     set: &Set,
     from: &str,
     to: &str,
     without_volumes: &[String],
     storage_class: Option<&str>,
+    tests_isolation: bool,
 ) -> Result<Vec<Object>, Failure> {
     let snapshot = snapshot(set, from).await?;
     let request = Request {
@@ -65,6 +67,10 @@ pub(crate) async fn of_snapshot(
     plan.objects.iter_mut().for_each(gitops::keep_data);
     for object in [&plan.network_policy].into_iter().chain(&plan.objects) {
         require_free(set, object).await?;
+    }
+    if tests_isolation {
+        isolation::require_isolated_by(set, &plan.network_policy).await?;
+        plan.warnings.retain(|warning| warning != copy::UNTESTED);
     }
     tell(&plan);
     Ok([vec![plan.network_policy], plan.objects].concat())

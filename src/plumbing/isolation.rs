@@ -6,16 +6,16 @@ use std::time::Duration;
 use futures::future::join_all;
 use guardian_core::backup::jobs::{self, Limits};
 use guardian_core::copy::{TEST_CONTAINER, UNTESTED};
-use guardian_objects::{Container, Pod, metadata};
+use guardian_objects::{Container, Object, Pod, Texts, metadata};
 use k8s_openapi::api::core::v1;
 use kube::api::DeleteParams;
 use serde_json::json;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use super::cluster::call;
+use super::cluster::{Cluster, call};
 use super::failure::Failure;
-use super::sandbox::Sandbox;
+use super::sandbox::{Sandbox, create_pod};
 use super::set::Set;
 use super::wait::{Found, Wait};
 
@@ -76,21 +76,39 @@ pub(crate) fn require_passed(pod: &Pod) -> Result<(), Failure> {
 
 /// Prints a warning unless the test shows that a sandbox is isolated.
 pub(crate) async fn warn_unless_isolated(sandbox: &Sandbox) {
-    if let Some(doubt) = doubt(sandbox).await {
+    if let Some(doubt) = doubt_about(sandbox).await {
         say!("Warning: {doubt}");
     }
 }
 
 /// Fails unless the test shows that a sandbox is isolated.
 pub(crate) async fn require_isolated(sandbox: &Sandbox) -> Result<(), Failure> {
-    doubt(sandbox).await.map_or(Ok(()), |doubt| Err(format!("{doubt}. {ADVICE}").into()))
+    refuse(doubt_about(sandbox).await)
 }
 
-/// Tests whether a pod in the sandbox can connect to the guardian's webhook. Returns `None` if it cannot.
-async fn doubt(sandbox: &Sandbox) -> Option<String> {
-    let pod = format!("guardian-{}-isolation-test", sandbox.usage.noun);
-    let code = exit_code(sandbox, &pod).await;
-    drop(call("delete the pod of the isolation test", sandbox.api::<Pod>().delete(&pod, &DeleteParams::default())).await);
+/// Fails unless this NetworkPolicy isolates a pod with its labels. The NetworkPolicy exists only during the test.
+pub(crate) async fn require_isolated_by(original: &Set, network_policy: &Object) -> Result<(), Failure> {
+    let cluster = &original.cluster;
+    cluster.create(&original.namespace, network_policy).await.map_err(|error| format!("{UNTESTED}: {error}. {ADVICE}"))?;
+    let pod = format!("{}-isolation-test", network_policy.name());
+    let doubt = doubt(cluster, &original.namespace, &pod, network_policy.labels()).await;
+    cluster.delete(network_policy).await?;
+    refuse(doubt)
+}
+
+fn refuse(doubt: Option<String>) -> Result<(), Failure> {
+    doubt.map_or(Ok(()), |doubt| Err(format!("{doubt}. {ADVICE}").into()))
+}
+
+async fn doubt_about(sandbox: &Sandbox) -> Option<String> {
+    doubt(&sandbox.cluster, &sandbox.namespace, &format!("guardian-{}-isolation-test", sandbox.usage.noun), Texts::new()).await
+}
+
+/// Tests whether a pod with these labels can connect to the guardian's webhook. Returns `None` if it cannot.
+async fn doubt(cluster: &Cluster, namespace: &str, pod: &str, labels: Texts) -> Option<String> {
+    let code = exit_code(cluster, namespace, pod, labels).await;
+    let pods = cluster.api_for::<Pod>(namespace);
+    drop(call("delete the pod of the isolation test", pods.delete(pod, &DeleteParams::default())).await);
     match code {
         Ok(Some(0)) => None,
         Ok(Some(1)) => Some(NOT_ENFORCED.to_owned()),
@@ -99,8 +117,7 @@ async fn doubt(sandbox: &Sandbox) -> Option<String> {
     }
 }
 
-async fn exit_code(sandbox: &Sandbox, name: &str) -> Result<Option<i64>, Failure> {
-    let cluster = &sandbox.cluster;
+async fn exit_code(cluster: &Cluster, namespace: &str, name: &str, labels: Texts) -> Result<Option<i64>, Failure> {
     let Some(test) = container(&cluster.webhook_pods().await?, &cluster.image_or(None).await?) else { return Ok(None) };
     let spec = v1::PodSpec {
         containers: vec![test],
@@ -108,10 +125,11 @@ async fn exit_code(sandbox: &Sandbox, name: &str) -> Result<Option<i64>, Failure
         automount_service_account_token: Some(false),
         ..v1::PodSpec::default()
     };
-    let manifest = v1::Pod { metadata: metadata(None, name), spec: Some(spec), status: None };
-    sandbox.create_pod(&Pod::from_json(json!(manifest))).await?;
+    let mut manifest = v1::Pod { metadata: metadata(None, name), spec: Some(spec), status: None };
+    manifest.metadata.labels = Some(labels);
+    create_pod(cluster, namespace, &Pod::from_json(json!(manifest))).await?;
     let look = async || {
-        let pod: Option<Pod> = cluster.read(&sandbox.namespace, name).await?;
+        let pod: Option<Pod> = cluster.read(namespace, name).await?;
         let code = pod.and_then(|pod| pod.status_of(TEST_CONTAINER)?.exit_code());
         Ok(code.map_or(Found::Pending(String::new()), Found::Done))
     };

@@ -90,15 +90,6 @@ impl Sandbox {
         Ok(())
     }
 
-    /// Kubernetes refuses pods until it has created the namespace's ServiceAccount.
-    pub(crate) async fn create_pod(&self, pod: &Pod) -> Result<(), Failure> {
-        let create = async || match self.cluster.create(&self.namespace, pod).await {
-            Err(error) if error.refusal() == Some(Refusal::ServiceAccount) => Ok(Found::Pending(error.to_string())),
-            created => created.map(Found::Done),
-        };
-        REPEAT.poll(|_| (), create).await?.or_fail(|why| why)
-    }
-
     /// Creates the objects of the copy.
     pub(crate) async fn create_copy(&self, objects: &[Object]) -> Result<(), Failure> {
         if let Some(pod) = FirstLook::of(objects).pods.pop() {
@@ -156,3 +147,13 @@ impl Sandbox {
         }
     }
 }
+
+/// Kubernetes refuses pods until it has created the namespace's ServiceAccount.
+pub(crate) async fn create_pod(cluster: &Cluster, namespace: &str, pod: &Pod) -> Result<(), Failure> {
+    let create = async || match cluster.create(namespace, pod).await {
+        Err(error) if error.refusal() == Some(Refusal::ServiceAccount) => Ok(Found::Pending(error.to_string())),
+        created => created.map(Found::Done),
+    };
+    REPEAT.poll(|_| (), create).await?.or_fail(|why| why)
+}
+

@@ -18,6 +18,7 @@ mod drill;
 mod exchange;
 mod explain;
 mod hardened;
+mod harms;
 mod http;
 mod imports;
 mod inject;

@@ -21,6 +21,11 @@ use crate::{probe, reason};
 /// Usual names for the role of the pod that accepts writes, if the policy does not name it.
 pub const USUAL_PRIMARY: [&str; 2] = ["primary", "master"];
 
+/// Whether a server with this role is a voting member of its cluster.
+pub(crate) fn votes(role: &str) -> bool {
+    !["other", "learner", "observer"].contains(&role)
+}
+
 /// Whether this is a usual role of a pod that has only a copy of the data.
 pub(crate) fn is_replica(role: &str) -> bool {
     ["replica", "standby", "secondary", "slave", "follower", "member"].contains(&role)

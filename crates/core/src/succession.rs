@@ -108,9 +108,8 @@ impl Predecessor<'_> {
     #[must_use]
     pub fn shares_clients_with(&self, set: &Footprint) -> bool {
         let home = &self.home;
-        let may_join = set.database.is_some_and(|database| database.description.elects || database.has(Logic::MongoDb));
         let has_same_service = !home.service.is_empty() && set.service == home.service;
-        !home.selector.is_empty() && set.selector == home.selector || has_same_service && !may_join
+        !home.selector.is_empty() && set.selector == home.selector || has_same_service && !set.may_join
     }
 
     /// Whether its clients cannot reach it any more. Helm deletes its Services also if the deletion of the StatefulSet is refused.

@@ -34,7 +34,7 @@ like_the_official_image() {
 
 tells_facts_and_nothing_else() {
   like_the_official_image well
-  prints $'^version: PostgreSQL 1[0-9]\\.[0-9]+\nlibc: glibc\nfolder: /data/pg$' inspect well
+  prints $'^version: PostgreSQL 1[0-9]\\.[0-9]+\nlibc: glibc\nfolder: /data/pg(\ncollations: independent)?$' inspect well
   prints 'ok: Clients can log in as postgres.*ok: Clients can log in as the shop' preflight well
   never_prints 'warning|error' preflight well
   # A chart sets this variable for another image.
@@ -77,7 +77,7 @@ does_not_judge_what_it_cannot_try() {
   prints 'the database dropped, which the pod names for it, does not exist' inspect ruled CUSTOM_DB=dropped
   in_pod ruled test ! -e /guardian/login || die 'the hooks have not returned to their usual login'
   set_rules ruled 'local all all trust' 'host all postgres all trust' 'host all all all reject'
-  prints 'asks for no password[^[]*\[not-checked\].*do not admit[^[]*\[not-checked\]$' inspect ruled POSTGRES_PASSWORD=new-secret CUSTOM_PASSWORD=new-secret
+  prints 'asks for no password[^[]*\[not-checked\].*do not admit[^[]*\[not-checked\](.collations: independent)?$' inspect ruled POSTGRES_PASSWORD=new-secret CUSTOM_PASSWORD=new-secret
   before=$(failed_logins ruled)
   never_prints 'error' inspect ruled POSTGRES_PASSWORD=new-secret CUSTOM_PASSWORD=new-secret
   [ "$(failed_logins ruled)" = "$before" ] || die "a forbidden login was repeated"

@@ -24,7 +24,7 @@ async fn drill(engine: &str, kind: &str) -> Outcome {
         manifests.lines().filter_map(|line| line.strip_prefix(start)).flat_map(str::split_whitespace).collect()
     };
     let policy = guardian(&[&["new", "-f", &file], arguments("# new: ").as_slice()].concat()).await?.ok()?.stdout;
-    assert!(policy.contains(&format!("from: {engine}@")), "{policy}");
+    assert!(policy.contains(&format!("from: {engine}\n")), "{policy}");
     Drill::with_arguments(manifests.clone(), policy, &arguments("# drill: ")).passes(engine).await
 }
 

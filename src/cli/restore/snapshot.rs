@@ -12,7 +12,8 @@ use crate::plumbing::failure::Failure;
 /// original sends traffic to the copy, and a NetworkPolicy lets its pods reach nothing but each other and DNS, so that they cannot join the original. Where
 /// the original names its pods and Services in commands, arguments, variables, ConfigMaps and its policy, the copy names its own. Secrets are shared;
 /// a volume that would be shared is refused.
-/// You need permission to read the StatefulSet, its Services, ConfigMaps and VolumeSnapshots.
+/// You need permission to read the StatefulSet, its Services, ConfigMaps and VolumeSnapshots, and to create and delete the pod and the
+/// NetworkPolicy that test the isolation.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   guardian restore snapshot -n shop redis --from 20261121-120000 --to redis-copy | kubectl apply -f -")]
@@ -30,16 +31,20 @@ pub(in crate::cli) struct Args {
     /// The StorageClass of the copy's volumes (default: that of the original)
     #[arg(long, value_name = "CLASS")]
     pub(super) storage_class: Option<String>,
+    /// Print the copy without testing that the cluster isolates it. It may then reach other systems with the original's Secrets
+    #[arg(long)]
+    skip_isolation_test: bool,
 }
 
 impl Args {
     pub(super) fn run(&self, connection: &Connection) -> Result<(), Failure> {
-        let Self { target, from, to, without, storage_class } = self;
+        let Self { target, from, to, without, storage_class, skip_isolation_test } = self;
         if *to == target.set {
             return Err(Failure::usage(format!("a copy needs another name than {to}")));
         }
         target.open(connection, async |set| {
-            Ok(print_manifests(&copy::of_snapshot(&set, from, to, &without.volumes, storage_class.as_deref()).await?)?)
+            let copy = copy::of_snapshot(&set, from, to, &without.volumes, storage_class.as_deref(), !skip_isolation_test).await?;
+Ok(print_manifests(&copy)?)
         })
     }
 }

@@ -12,7 +12,7 @@ use super::copy::Copy;
 use crate::plumbing::cluster::call;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::isolation;
-use crate::plumbing::sandbox::Sandbox;
+use crate::plumbing::sandbox::{Sandbox, create_pod};
 use crate::plumbing::set::Set;
 use crate::plumbing::settled::View;
 
@@ -42,7 +42,7 @@ impl Sandbox {
             return Err(format!("the webhook has not guarded StatefulSet {}: {advice}", copy.set()).into());
         }
         let Some(client) = &copy.client else { return Ok(()) };
-        self.create_pod(client).await?;
+        create_pod(&self.cluster, &self.namespace, client).await?;
         say!("The clients write through the Service {}.", copy.variables.host);
         Ok(())
     }

@@ -48,8 +48,8 @@ pub(super) fn check(
     let Some(successor) = empty_successor(name, around, now) else { return Ok(()) };
     let message = format!(
         "StatefulSet {name} has the data, and StatefulSet {successor}, which would take its place, has started empty. Go back to the previous \
-         manifests, for example with `helm rollback`. If {successor} is a second database, or you have moved the data, first run {}",
-        allow()
+         manifests, for example with `helm rollback`. If {successor} is a second database, or you have moved the data, first {}",
+        Advice { gitops: set.gitops(), namespace, set: successor }.annotate(names::ALLOW_EMPTY_START, name)
     );
     Err(Refusal::Deny(Reason::EmptySuccessor, message))
 }

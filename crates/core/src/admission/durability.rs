@@ -1,6 +1,6 @@
 //! Refuses a Redis under a full policy whose crash would lose writes that its replicas have.
 //!
-//! A StatefulSet that is guarded in this state already may still be changed, and `status` reports it.
+//! A StatefulSet that is guarded in this state already may still be changed, copied and created again, and `status` reports it.
 
 use guardian_objects::{StatefulSet, names};
 
@@ -45,10 +45,16 @@ fn check(set: &StatefulSet, old: Option<&StatefulSet>, policy: &Policy, facts: &
     if !policy.needs_append_only_file() || !is_guarded(set) || keeps_containers || set.claim_templates().is_empty() {
         return Ok(());
     }
+    if set.label(names::TRIAL_COPY).is_some() {
+        return Ok(());
+    }
     let Ok(without_maps) = recognise(set, &[]) else { return Ok(()) };
     let maps = facts.config_maps_of(set, &without_maps)?;
     let lacks_file = |set: &StatefulSet| recognise(set, &maps).is_ok_and(|found| found.lacks_durability(set, &maps));
     if !lacks_file(set) || guarded_before.is_some_and(lacks_file) {
+        return Ok(());
+    }
+    if old.is_none() && facts.ledger_of(set.name())?.has_own_data() {
         return Ok(());
     }
     let message = format!(

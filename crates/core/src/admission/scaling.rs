@@ -13,8 +13,9 @@ use super::deletion::is_allowed;
 use super::facts::{ClusterFacts, Members};
 use super::refusal::Refusal;
 use super::verdict::{Question, Reason};
-use crate::policy::{Logic, Policy, Quorum};
-use crate::recognition::{Database, Footprint, recognise};
+use crate::policy::{Logic, Policy};
+use crate::recognition::{Arrangement, Footprint, recognise};
+use crate::role::{USUAL_PRIMARY, votes};
 
 /// A request that changes the number of replicas.
 pub(super) struct Scaling<'a> {
@@ -105,7 +106,7 @@ impl Scaling<'_> {
     }
 
     fn check_majority(&self) -> Result<(), Refusal> {
-        if !self.needs_majority() {
+        if !self.policy.may_need_majority() || !self.pods_vote()? {
             return Ok(());
         }
         let name = self.set.name();
@@ -113,25 +114,35 @@ impl Scaling<'_> {
         let staying = working(members, self.set.ordinals());
         // A member that was removed from its cluster stops working, so it no longer counts.
         let leaving = working(members, self.leaving());
-        let all = self.set.replicas() as usize + leaving;
+        let old_end = self.leaving().end;
+        let departed = members.ledger.data.topology.last_member.map_or(0, |last| last.saturating_add(1).saturating_sub(old_end));
+        let all = self.set.replicas() as usize + leaving + departed as usize;
+        let primaries = members.pods.values().filter(|pod| pod.labels.get(names::ROLE).is_some_and(|role| USUAL_PRIMARY.contains(&role.as_str())));
+        let are_separate = primaries.count() == self.from as usize;
         let has_majority = |working: usize| working * 2 > all;
-        if !members.ledger.has_own_data() || has_majority(staying) || !has_majority(staying + leaving) {
+        if are_separate || !members.ledger.has_own_data() || has_majority(staying) || !has_majority(staying + leaving) {
             return Ok(());
         }
         let message = format!(
             "this scale-in would leave {staying} of the {all} members of StatefulSet {name} working, which is no majority. First remove the \
-             members of the last pods with the database's own tools. {}",
+             members of the last pods with the database's own tools.{} {}",
+            if departed > 0 { " The count includes the members that an earlier scale-in has taken." } else { "" },
             self.way_around()
         );
         Err(Refusal::Deny(Reason::LosesMajority, message))
     }
 
-    /// A member of Galera that stops cleanly leaves its cluster. Kafka's majority is that of its controllers, which need not be these pods.
-    fn needs_majority(&self) -> bool {
-        let has_quorum = self.policy.protect.quorum == Some(Quorum::Majority);
-        let Some(engine) = self.policy.engine() else { return has_quorum };
-        let Some(database) = Database::of_engine(engine.name) else { return has_quorum };
-        (has_quorum || database.description.elects) && !database.has(Logic::Galera) && !database.has(Logic::Kafka)
+    /// The votes of Redis are those of its Sentinels, and the votes of Kafka are those of its controllers. Both can be in other pods.
+    fn pods_vote(&self) -> Result<bool, Refusal> {
+        let Ok(found) = recognise(self.set, &[]) else { return Ok(true) };
+        if found.database.has(Logic::Redis) {
+            return Ok(found.arrangement == Arrangement::Sentinel { is_in_pod: true });
+        }
+        if !found.database.has(Logic::Kafka) {
+            return Ok(true);
+        }
+        let maps = self.facts.config_maps_of(self.set, &found)?;
+        Ok(recognise(self.set, &maps).is_ok_and(|found| found.has_only_kafka_controllers()))
     }
 
     fn leaving(&self) -> Range<u32> {
@@ -153,13 +164,10 @@ impl Scaling<'_> {
 /// The number of these pods that are ready, and have the role of a member if any pod has a role.
 fn working(members: &Members, ordinals: Range<u32>) -> usize {
     let has_roles = members.pods.values().any(|pod| pod.labels.contains_key(names::ROLE));
-    let is_member = |role: Option<&String>| role.map_or(!has_roles, |role| !NO_VOTE.contains(&role.as_str()));
+    let is_member = |role: Option<&String>| role.map_or(!has_roles, |role| votes(role));
     members
         .pods
         .range(ordinals)
         .filter(|(_, pod)| pod.ready && !pod.terminating && is_member(pod.labels.get(names::ROLE)))
         .count()
 }
-
-/// The roles of servers that are outside of their cluster, or do not vote in it.
-const NO_VOTE: [&str; 3] = ["other", "learner", "observer"];

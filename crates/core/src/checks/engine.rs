@@ -4,7 +4,7 @@ use std::path::Path;
 
 use guardian_objects::{Container, Mount, StatefulSet, named, names, sends_to};
 
-use super::login::has_only_password_hashes;
+use super::login::{has_only_password_hashes, has_only_unknown_root};
 use super::objects::{Finding, Guarded, Objects, Subject};
 use super::rule::{ENGINE_CANNOT_WORK, ENGINE_CHANGED, ENGINE_NEEDS, ENGINE_UNSAFE, SERVER_TOO_OLD};
 use crate::policy::{Engine, Kind, Logic, Need, Policy, Setting};
@@ -46,6 +46,8 @@ pub(crate) fn check(set: &Guarded<'_>, objects: &Objects<'_>) -> Vec<Finding> {
         (Kind::File, None) if key == "passwordFile" && has(Logic::Redis) => redis_password(set, &server),
         (Kind::Port | Kind::File | Kind::Name, _) => None,
     });
+    let login = mysql_login(&server).filter(|_| engine.is_basic() && (has(Logic::MySql) || has(Logic::Galera)));
+    let values = values.chain(login);
     // The needs are those of the present scripts.
     let is_strict = !origin.has_old_text();
     let found = |Lack { what, is_certain }| {
@@ -203,6 +205,11 @@ fn redis_password(set: &Guarded<'_>, server: &Server<'_>) -> Option<Lack> {
                 container, or set the variable REDISCLI_AUTH there";
     has_only_password_hashes(set.set, server.container, &server.settings)
         .then(|| Lack { what: what.to_owned(), is_certain: server.settings.is_complete() })
+}
+
+fn mysql_login(server: &Server<'_>) -> Option<Lack> {
+    let what = "has a random password for root and no other user, so the hooks cannot log in: set MYSQL_ROOT_PASSWORD to that password";
+    has_only_unknown_root(&server.settings).then(|| Lack { what: what.to_owned(), is_certain: false })
 }
 
 fn programs(set: &Guarded<'_>, container: &Container) -> Option<Lack> {

@@ -25,3 +25,32 @@ fn mounts_another_secret(set: &StatefulSet, container: &Container, settings: &Se
     let has_tls_key = |mount: &Mount| settings.says(&format!("tls-key-file {}/", mount.path().trim_end_matches('/')));
     container.mounts().iter().any(|mount| secrets.contains(&mount.volume()) && !has_tls_key(mount))
 }
+
+/// Whether the image of MySQL or MariaDB makes up the password of root, and no variable has another login.
+pub(super) fn has_only_unknown_root(settings: &Settings) -> bool {
+    let (random, others): (Vec<_>, Vec<_>) = settings.variables().iter().partition(|(name, _)| name.ends_with("_RANDOM_ROOT_PASSWORD"));
+    let is_password = |name: &str| ["PASSWORD", "PASSWORD_FILE", "_PWD"].iter().any(|end| name.ends_with(end));
+    settings.is_complete() && random.iter().any(|(_, value)| !value.is_empty()) && !others.iter().any(|(name, _)| is_password(name))
+}
+
+#[cfg(test)]
+mod tests {
+    use guardian_objects::Object;
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_random_root_password_needs_another_login() {
+        for (names, is_reported) in [
+            (&["MYSQL_RANDOM_ROOT_PASSWORD"][..], true),
+            (&["MARIADB_RANDOM_ROOT_PASSWORD", "MARIADB_USER", "MARIADB_PASSWORD"], false),
+            (&["MYSQL_ROOT_PASSWORD"], false),
+            (&[], false),
+        ] {
+            let env: Vec<_> = names.iter().map(|name| json!({"name": name, "value": "yes"})).collect();
+            let settings = Settings::of(&Object::default(), &Container::from_json(json!({"env": env})), &[]);
+            assert_eq!(has_only_unknown_root(&settings), is_reported, "{names:?}");
+        }
+    }
+}

@@ -34,3 +34,6 @@ fn keeps_crashing(pod: &PodSummary) -> bool {
     let has_crashed = pod.crash.as_ref().is_some_and(|crash| !crash.is_oom_kill);
     has_crashed && pod.restarts > 1 && !pod.ready && !pod.stopping
 }
+
+#[cfg(test)]
+mod tests;

@@ -11,6 +11,12 @@ pub struct Topology {
     /// Whether a Service selects the pods. It is `None` if none has ever done so.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub has_service: Option<bool>,
+    /// Whether a Service with an address has ever selected the pods. From then on, headless ones do not count.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub had_address: bool,
+    /// The highest ordinal of a pod that has worked as a voting member. It stays after a scale-in, which removes no member.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_member: Option<u32>,
     /// The name of a Service that would spread the clients over all primaries.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub shared_service: Option<String>,

@@ -47,7 +47,15 @@ impl EmptyPrimary {
         let (set, replica) = member_with_data(&view, Some(ordinal)).map(|pod| (&observed.set.name, pod)).or_else(in_group)?;
         let namespace = &observed.namespace;
         let target = format!("-n {namespace} {}", observed.set.name);
-        let remedy = if policy.tasks.contains_key(DUMP) {
+        // With `OrderedReady`, Kubernetes creates no later pod while this one waits.
+        let is_down = *set == observed.set.name && !observed.pods.values().any(|pod| pod.name == replica && pod.is_up());
+        let remedy = if is_down {
+            format!(
+                "That pod does not run, so copy the files from its PVC to that of {} while no server runs, and delete pod {0}. To give up \
+                 the data instead, run `guardian data accept {target}`",
+                pod.name
+            )
+        } else if policy.tasks.contains_key(DUMP) {
             format!(
                 "To keep that data, run `guardian run -n {namespace} {set} dump --pod {replica} > rescued.dump`, and only after it has \
                  succeeded, `guardian data accept {target}`. When the pod is ready, run `guardian run {target} load < rescued.dump`, and \

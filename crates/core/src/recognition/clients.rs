@@ -41,3 +41,29 @@ impl Recognised<'_> {
         selecting().find(is_for_writers).filter(|_| set.replicas() > 1 && !selecting().any(chooses_pods))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::recognition::recognise;
+
+    #[test]
+    fn a_service_to_all_pods_leads_writers_to_a_replica() {
+        for (image, follow) in [
+            ("postgres:17", "pg_basebackup -R -h db-0.db"),
+            ("mysql:8.4", "change replication source to source_host='db-0.db'"),
+            ("redis:7", "redis-server --replicaof db-0.db 6379"),
+        ] {
+            let server = json!({"name": "db", "image": image, "command": ["sh", "-c", follow]});
+            let template = json!({"metadata": {"labels": {"app": "db"}}, "spec": {"containers": [server]}});
+            let set = StatefulSet::from_json(json!({"metadata": {"name": "db"}, "spec": {"replicas": 2, "template": template}}));
+            assert_eq!(recognise(&set, &[]).unwrap().arrangement, Arrangement::FirstPod, "{image}");
+            for (name, is_wrong) in [("db", true), ("db-read", false)] {
+                let service = Service::from_json(json!({"metadata": {"name": name}, "spec": {"selector": {"app": "db"}}}));
+                assert_eq!(Recognised::service_to_all_pods(&set, &[&service]).is_some(), is_wrong, "{image}, {name}");
+            }
+        }
+    }
+}

@@ -92,11 +92,12 @@ impl Recognised<'_> {
         self.database.has(Logic::MongoDb) && self.settings.says_any(&super::arrangement::REPLICA_SET)
     }
 
-    /// The parts of a built-in policy that have no use or cannot work in this StatefulSet, for `without`.
+    /// The parts of a built-in policy that have no use or cannot work in this StatefulSet, or can lose writes, for `without`.
     #[must_use]
     pub fn unused_parts(&self, engine: &'static Engine) -> Vec<&'static str> {
         let unusable = engine.card.unusable.iter().filter(|unusable| self.settings.says_any(&unusable.given));
         let mut parts: Vec<&str> = unusable.flat_map(|unusable| &unusable.parts).map(String::as_str).collect();
+        parts.extend(engine.card.can_lose_writes.iter().map(String::as_str));
         if self.database.has(Logic::Redis) && engine.name == self.database.engine.name {
             let is_no_cluster = self.arrangement != Arrangement::RedisCluster && self.settings.is_complete();
             parts.extend(is_no_cluster.then_some("preStop"));

@@ -40,6 +40,8 @@ pub struct Footprint {
     pub allowed: BTreeSet<String>,
     /// Whether a restore to a moment is filling its volume.
     pub is_restoring: bool,
+    /// Whether its pods can become members of a cluster that runs in another StatefulSet.
+    pub may_join: bool,
     volumes: Vec<Volume>,
 }
 
@@ -68,6 +70,7 @@ impl Footprint {
             name: set.name().to_owned(),
             uid: set.uid().to_owned(),
             created: set.created(),
+            may_join: found.as_ref().is_some_and(may_join),
             database: found.filter(has_own_data).map(|found| found.database.server()),
             releases: releases(set),
             selector: set.selector().match_labels(),
@@ -100,6 +103,14 @@ impl Footprint {
         let template = names::set_and_ordinal(claim).and_then(|(both, _)| both.strip_suffix(&self.name)?.strip_suffix('-'));
         self.volumes.iter().any(|volume| Some(volume.name.as_str()) == if volume.is_template { template } else { Some(claim) })
     }
+}
+
+fn may_join(found: &Recognised<'_>) -> bool {
+    let is_cluster = matches!(
+        found.arrangement,
+        Arrangement::RedisCluster | Arrangement::Sentinel { .. } | Arrangement::Manager(_) | Arrangement::Chart(_)
+    );
+    is_cluster || found.database.description.elects || found.is_replica_set()
 }
 
 /// The names that Helm, Argo CD and the usual labels give to the release of an object.

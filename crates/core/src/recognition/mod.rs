@@ -14,6 +14,7 @@
 //! | `fit` | which built-in policy suits that, and which would work against it |
 //! | `clients` | Services that lead clients to separate servers, or writers to a replica |
 //! | `durability` | whether a crash loses acknowledged writes |
+//! | `majority` | which databases stop without a majority of their members |
 //! | `dumps` | which databases cannot be dumped |
 //! | `group` | which StatefulSets are one database |
 //! | `neighbours` | the few objects of a namespace that can matter for a StatefulSet |
@@ -36,6 +37,7 @@ mod group;
 mod hardened;
 mod kafka;
 mod launch;
+mod majority;
 mod neighbours;
 mod settings;
 mod shell;

@@ -30,8 +30,15 @@ impl Store {
         else {
             return Ok(None);
         };
-        let read = self.surrounding_reads.get(namespace, Box::pin(self.read_objects(namespace))).await;
-        let Some(mut around) = Option::clone(&read) else { return Ok(None) };
+        let shared = self.surrounding_reads.get(namespace, Box::pin(async { self.read_objects(namespace).await.ok() })).await;
+        // After a failure, each review tries by itself, and gets its own error.
+        let mut around = match Option::clone(&shared) {
+            Some(around) => around,
+            None => Box::pin(self.read_objects(namespace)).await?,
+        };
+        if around.claims.is_empty() {
+            return Ok(None);
+        }
         let wanted = around.ledgers_for(&set, names.iter().map(String::as_str));
         let reads: Vec<_> = wanted.into_iter().take(MOST_LEDGERS).map(|name| self.state_of(namespace, name)).collect();
         around.ledgers = try_join_all(reads).await?.into_iter().flatten().collect();
@@ -52,16 +59,13 @@ impl Store {
         here.filter_map(|(_, name)| name.strip_prefix(NAME_PREFIX)).map(str::to_owned).collect()
     }
 
-    /// The StatefulSets and PVCs of a namespace; `None` if they cannot be read, or if there is no PVC.
-    async fn read_objects(&self, namespace: &str) -> Option<Surroundings> {
+    /// The StatefulSets and PVCs of a namespace.
+    async fn read_objects(&self, namespace: &str) -> kube::Result<Surroundings> {
         let sets: Api<SlimSet> = Api::namespaced(self.client.clone(), namespace);
         let claims: Api<PersistentVolumeClaim> = Api::namespaced(self.client.clone(), namespace);
         let all = ListParams::default();
-        let (sets, claims) = tokio::try_join!(sets.list(&all), claims.list(&all))
-            .inspect_err(|error| tracing::warn!(namespace, %error, "it is unknown whether a new StatefulSet has a predecessor"))
-            .ok()
-            .filter(|(_, claims)| !claims.items.is_empty())?;
-        Some(Surroundings {
+        let (sets, claims) = tokio::try_join!(sets.list(&all), claims.list(&all))?;
+        Ok(Surroundings {
             sets: sets.items.into_iter().filter_map(SlimSet::footprint).map(Arc::new).collect(),
             claims: claims.items.iter().filter_map(|claim| Some((claim.name_any(), known(claim)?))).collect(),
             ..Surroundings::default()

@@ -60,6 +60,7 @@ async fn until_labelled(ns: &Namespace, count: usize) -> Outcome {
 
 /// Changes the template while the webhook hangs, so that nobody answers for the first deletion.
 async fn begin_with_slow_webhook(ns: &Namespace) -> Outcome {
+    ns.kubectl.run(&["label", "namespace", &ns.name, &format!("{}=true", names::FAIL_OPEN)]).await?.ok()?;
     let webhooks = guardian_pods(ns, "webhook").await?;
     call_unready_webhooks(true).await?;
     try_join_all(webhooks.iter().map(|pod| ns.signal(pod, Signal::Stop))).await?;

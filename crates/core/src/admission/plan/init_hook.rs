@@ -11,7 +11,9 @@ use super::super::digest::{self, digest};
 use super::super::template::{is_named, items, list};
 use super::super::tree::View;
 use super::draft::{Context, Draft, InitContainer, MOUNT, resources};
-use crate::policy::START_WAIT;
+
+/// How long a pod without data waits for the controller. That outlasts the loss of the controller's node, and still ends if the guardian is gone.
+const EMPTY_WAIT: Duration = Duration::from_mins(5);
 
 /// Fields that are copied from the application's container, so that the hook has the same environment.
 const COPIED: [&str; 7] = ["image", "imagePullPolicy", "env", "envFrom", "workingDir", "securityContext", "volumeDevices"];
@@ -22,7 +24,7 @@ pub(super) fn change(cx: &Context<'_>, place: usize, draft: &mut Draft<'_>) -> R
     let application = Some(cx.container(Some(hook))).filter(|found| !found.is_null()).unwrap_or_else(|| cx.container(None));
     let mut command = match cx.policy.hooks.start_wait() {
         Duration::ZERO if cx.policy.role.is_some() && hook.mentions(&[EXIT_IF_EMPTY]) => {
-            format!(r#"init","{IF_EMPTY}","{}s"#, START_WAIT.as_secs())
+            format!(r#"init","{IF_EMPTY}","{}s"#, EMPTY_WAIT.as_secs())
         }
         Duration::ZERO => "init".to_owned(),
         Duration::MAX => format!(r#"init","--wait","{FOREVER}"#),

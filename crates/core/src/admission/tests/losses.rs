@@ -202,13 +202,14 @@ fn a_scale_in_may_not_end_the_majority_of_any_database_that_needs_one() {
         ("nats-basic", "nats:2.10", true),
         ("openbao-basic", "openbao:2.1", true),
         ("rabbitmq-basic", "rabbitmq:4.1", true),
-        ("redis-sentinel", "redis:7", true),
         ("zookeeper-basic", "zookeeper:3.9", true),
         // Its members leave when they stop.
         ("galera-basic", "mariadb:11.4", false),
         // Its `leave` hook removes them.
         ("opensearch-basic", "opensearch:2.19.1", false),
-        // Its partitions count, and not its pods.
+        // Its Sentinels are in other pods.
+        ("redis-sentinel", "redis:7", false),
+        // The partitions of brokers count, and not their pods.
         ("kafka-basic", "kafka:3.9", false),
         // These have a primary that needs no votes.
         ("mysql-basic", "mysql:8.4", false),
@@ -221,6 +222,25 @@ fn a_scale_in_may_not_end_the_majority_of_any_database_that_needs_one() {
         passes(&case.scaled(0));
         case.harmless_neighbours().iter().for_each(|neighbour| passes(&neighbour.scaled(1)));
     }
+}
+
+#[test]
+fn sentinels_and_the_controllers_of_kafka_need_their_majority_and_separate_servers_do_not() {
+    let three = |from, image| Case::of(from, image, 3).with(|case| case.roles = vec!["primary", "replica", "replica"]);
+    let sentinels = three("redis-sentinel", "redis:7")
+        .with(|case| case.set["spec"]["template"]["spec"]["containers"][0]["ports"] = json!([{"containerPort": 26379}]));
+    refusal(sentinels.scaled(1), Reason::LosesMajority);
+    let kafka = three("kafka-basic", "kafka:3.9");
+    refusal(with_config_map(kafka.clone(), "process.roles=broker,controller").scaled(1), Reason::LosesMajority);
+    passes(&with_config_map(kafka, "process.roles=broker").scaled(1));
+    passes(&three("mongodb-basic", "mongo:7.0").with(|case| case.roles = vec!["primary"; 3]).scaled(1));
+}
+
+#[test]
+fn members_that_an_earlier_scale_in_has_taken_still_count() {
+    let case = Case::of("etcd-basic", "etcd:3.5", 3).with(|case| case.roles = vec!["leader", "follower", "follower"]);
+    let once_five = case.with(|case| case.ledger.data.topology.last_member = Some(4));
+    assert!(refusal(once_five.scaled(2), Reason::LosesMajority).contains("2 of the 5 members"));
 }
 
 #[test]
@@ -280,7 +300,10 @@ fn a_scale_out_may_not_put_a_separate_database_behind_the_service() {
 fn a_full_policy_gets_no_redis_that_would_lose_replicated_writes() {
     let created = |case: &Case| case.ask("StatefulSet", &case.set, &Value::Null, &json!({}));
     for from in ["redis", "redis-failover"] {
-        let snapshots = Case::of(from, "redis:7", 3);
+        let known = Case::of(from, "redis:7", 3);
+        passes(&created(&known));
+        let snapshots = known.with(|case| case.ledger = State::new("own"));
+        passes(&created(&snapshots.clone().merged(&json!({"metadata": {"labels": {(names::TRIAL_COPY): "true"}}}))));
         let appends = snapshots.clone().with_arguments(&["--appendonly", "yes"]);
         assert!(refusal(created(&snapshots), Reason::CrashLosesWrites).contains("CONFIG SET"));
         refusal(appends.ask("StatefulSet", &snapshots.set, &appends.set, &json!({})), Reason::CrashLosesWrites);

@@ -8,7 +8,7 @@ use crate::problem::{Kind, Problem};
 
 impl SetSummary {
     /// Why a pod does not start.
-    pub(super) fn stuck(&self, pod: &PodSummary) -> Option<Problem> {
+    pub(in crate::known) fn stuck(&self, pod: &PodSummary) -> Option<Problem> {
         let what = pod.stuck.as_ref()?;
         let has_other_copy = self.pods.iter().any(|other| other.ready);
         let advice = is_stranded(what)
@@ -22,14 +22,29 @@ impl SetSummary {
             .remedies
             .and_then(|remedies| remedies.all_down.as_ref())
             .filter(|_| pod.crash.is_some() && !has_other_copy && self.object.replicas() > 1);
-        let remedy =
-            format!("Find the cause with `{command}`{}", all_down.map(|remedy| format!(". {remedy}")).unwrap_or_default());
+        let remedy = self.repair_of_log(pod).unwrap_or_else(|| {
+            format!("Find the cause with `{command}`{}", all_down.map(|remedy| format!(". {remedy}")).unwrap_or_default())
+        });
         let quotation = self.last_message(pod).map(|line| format!(". Its log says: {line}")).unwrap_or_default();
         let problem = match advice {
             Some(advice) => Problem::quoting(Kind::PodStuck, format!("{}: {what}{advice}", pod.name)),
             None => Problem::quoting(Kind::PodStuck, format!("{}: {what}{quotation}. {remedy}", pod.name)).with_remedy(&remedy),
         };
         Some(self.unless_another_serves(problem.in_pods([&pod.name])))
+    }
+
+    /// Redis names the program that repairs its append-only file, but nobody can run that in a container that keeps crashing.
+    fn repair_of_log(&self, pod: &PodSummary) -> Option<String> {
+        let log = self.last_logs.get(&pod.name)?;
+        let program = ["redis-check-aof", "valkey-check-aof"].into_iter().find(|program| log.contains(program))?;
+        let kubectl = format!("kubectl -n {}", self.namespace.name);
+        Some(format!(
+            "To get a shell on its volume, run `{kubectl} debug {0} -it --copy-to=repair-{0} --same-node --container={1} -- sh`. There, copy \
+             the append-only files to a safe place, and run `{program} --fix` on their manifest, which drops all that follows the damage. \
+             Then run `{kubectl} delete pod repair-{0}`",
+            pod.name,
+            pod.crash.as_ref()?.container
+        ))
     }
 
     /// Why it has fewer pods than it should.

@@ -78,3 +78,11 @@ fn a_pod_on_its_old_volume_is_reported_only_after_its_check_would_have_ended() {
     example.ledger.state.holders.get_mut("primary").unwrap().volume = Some(example.observed.volumes[&0].uid.clone());
     assert!(held(&example, 0).unwrap().is_certain_from(example.now) > example.now);
 }
+
+#[test]
+fn no_dump_is_advised_from_a_replica_without_a_pod() {
+    let mut example = after_loss(2);
+    example.observed.pods.remove(&1);
+    let why = held(&example, 0).unwrap().held.why;
+    assert!(why.contains("copy the files from its PVC") && !why.contains("dump"), "{why}");
+}

@@ -6,8 +6,9 @@ use super::roles;
 use crate::ledger::Topology;
 use crate::lifecycle::driver::view::{Decision, View, later};
 use crate::lifecycle::observed::Pod;
+use crate::policy::Policy;
 use crate::reason::Hold;
-use crate::role::is_replica;
+use crate::role::{is_replica, votes};
 
 /// A new pod may be a primary for this long, until a chart or Sentinel makes it a replica.
 const SETTLES_WITHIN: SignedDuration = SignedDuration::from_secs(45);
@@ -18,20 +19,35 @@ pub(super) fn learn(view: &View<'_>) -> Topology {
     if view.ledger.data.home.is_none() || view.observed.pods.is_empty() {
         return known;
     }
-    let has_service = view.observed.services.iter().any(|service| service.selects);
+    let selecting = || view.observed.services.iter().filter(|service| service.selects);
+    let had_address = known.had_address || selecting().any(|service| !service.is_headless);
+    let has_service = selecting().any(|service| !service.is_headless || !had_address);
     let has_replica = view.observed.pods.values().any(|pod| pod.ready && pod.role.as_deref().is_some_and(is_replica));
     Topology {
         has_service: (has_service || known.has_service.is_some()).then_some(has_service),
+        had_address,
+        last_member: last_member(view),
         shared_service: shared_service(view).map(str::to_owned),
         has_replicas: known.has_replicas || has_replica && primaries(view).next().is_some(),
         ..known
     }
 }
 
+/// A person who scales in during a hold has taken care of the members.
+fn last_member(view: &View<'_>) -> Option<u32> {
+    view.policy.filter(|policy| policy.may_need_majority() && policy.hooks.leave.is_none())?;
+    let observed = view.observed;
+    let known = view.ledger.data.topology.last_member.filter(|_| observed.set.hold.is_none());
+    let is_leaving = |ordinal: &u32| !observed.set.ordinals.contains(ordinal) || observed.pods.get(ordinal).is_none_or(|pod| pod.terminating);
+    let works = |pod: &Pod| pod.ready && pod.role.as_deref().is_none_or(votes);
+    known.filter(is_leaving).or_else(|| observed.staying().filter(|(_, pod)| works(pod)).map(|(ordinal, _)| ordinal).max())
+}
+
 /// Reports several primaries under a basic policy. Roles with a version are left to [`roles`], which can tell the newest one.
 pub(crate) fn report(view: &View<'_>, decision: &mut Decision) {
     let server = view.ledger.inspection.server.as_ref();
-    let expects_one_primary = server.is_some_and(|server| !server.has_several_primaries);
+    let elects = || view.policy.is_some_and(Policy::may_need_majority);
+    let expects_one_primary = server.map_or_else(elects, |server| !server.has_several_primaries);
     if !expects_one_primary || !view.policy.is_some_and(|policy| policy.is_basic() && !policy.cache) {
         return;
     }

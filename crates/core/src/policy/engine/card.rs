@@ -41,6 +41,9 @@ pub struct Card {
     /// The parts of the policy that cannot work with some settings. `guardian new` leaves them out.
     #[serde(default)]
     pub unusable: Vec<Unusable>,
+    /// The parts of the policy that can lose acknowledged writes. `guardian new` leaves them out, too.
+    #[serde(default)]
+    pub can_lose_writes: Vec<String>,
     /// For a full policy: whether it works with a headless Service that has only ready pods. All basic policies do.
     #[serde(default)]
     pub finds_unready_pods: bool,

@@ -49,3 +49,41 @@ fn a_replica_that_has_become_a_second_primary_is_reported_without_any_service() 
     example.pass();
     assert!(is_reported(&example) && example.ledger.state.data.topology.has_lost_its_services());
 }
+
+#[test]
+fn a_headless_service_does_not_replace_the_one_that_clients_have_used() {
+    let mut example = with_roles("redis-basic", &["primary"]);
+    example.pass();
+    example.observed.services[0].is_headless = true;
+    example.pass();
+    assert!(example.ledger.state.data.topology.has_lost_its_services());
+}
+
+#[test]
+fn a_member_is_remembered_after_a_scale_in_unless_it_had_left_its_cluster() {
+    for (role, last) in [("secondary", 2), ("other", 1)] {
+        let mut example = with_roles("mongodb-basic", &["primary", "secondary", role]);
+        example.pass();
+        example.observed.set.ordinals = 0..2;
+        example.observed.pods.remove(&2);
+        example.pass();
+        assert_eq!(example.ledger.state.data.topology.last_member, Some(last));
+    }
+}
+
+#[test]
+fn two_leaders_of_a_database_that_elects_are_reported() {
+    for (from, leader) in [
+        ("kafka-basic", "controller"),
+        ("nats-basic", "leader"),
+        ("openbao-basic", "active"),
+        ("opensearch-basic", "manager"),
+        ("zookeeper-basic", "leader"),
+    ] {
+        for (other, is_split) in [(leader, true), ("follower", false)] {
+            let mut example = with_roles(from, &[leader, other]);
+            example.ledger.state.inspection.server = None;
+            assert_eq!(is_reported(&example), is_split, "{from}");
+        }
+    }
+}
