@@ -39,6 +39,7 @@ choose_all() {
   local name first=${FROM:-${stages[0]}}
   require_stage "$first"
   for name in "${stages[@]}"; do
+    [ "$name" != "${only_in_ci:-}" ] || continue
     if [[ $name = "$first" || ${#chosen[@]} != 0 ]]; then chosen+=("$name"); fi
   done
 }

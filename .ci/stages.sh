@@ -26,7 +26,7 @@ suite runner-size               10 fixed
 suite admission                120 fixed
 suite commands                 120 fixed
 suite lifecycle                300 fixed
-suite data                     400 fixed
+suite data                     600 fixed
 suite backup-and-restore       200 fixed
 suite lost-node                130 fixed
 
@@ -119,8 +119,10 @@ incidents redis-failover       540 20
 charts redis-failover          180 20
 suite drills                   230 20
 
-# One incident for each full policy whose own stage runs only for a release.
+# One incident for each full policy whose own stage runs only for a release. Those stages have these incidents, so `all` skips it.
 suite full-policies            600 21
+# shellcheck disable=SC2034 # run-stages.sh reads it.
+only_in_ci=full-policies
 
 incidents etcd                 300 release
 incidents galera               420 release

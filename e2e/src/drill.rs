@@ -52,7 +52,9 @@ impl Drill {
         // By default, Redis acknowledges writes up to two seconds before they are in its log. The tests allow no loss at all.
         let manifests = read(&format!("examples/{engine}/statefulset.yaml"))?
             .replace("[redis-server, --appendonly,", "[redis-server, --appendfsync, always, --appendonly,");
-        Ok(Self::new(manifests, guardian(&["new", "--for", engine]).await?.ok()?.stdout, incidents))
+        // No person decides in a drill, so the last member has to continue alone by itself.
+        let policy = guardian(&["new", "--for", engine]).await?.ok()?.stdout.replace("    without: [rules.majority-lost]\n", "");
+        Ok(Self::new(manifests, policy, incidents))
     }
 
     /// Adds arguments of `guardian drill`.

@@ -38,7 +38,7 @@ database:
       warning: MySQL 8.4 locks out accounts that use mysql_native_password, and cannot be downgraded. Look for them in mysql.user first
     - release: "9.0"
       warning: MySQL 9 locks out accounts that use mysql_native_password, and cannot be downgraded. Look for them in mysql.user first
-    # The options that `mysqld --verbose --help` lists in one release, and no longer in the next that was compared.
+    # The options that `mysqld --verbose --help` lists in one release, and no longer in the next that was compared, and those of removed plugins.
     removedOptions: &removedOptions
     - release: "8.0"
       names: >-
@@ -64,6 +64,8 @@ database:
     - release: "9.5"
       names: >-
         replica_parallel_type slave_parallel_type temptable_use_mmap
+        rpl_semi_sync_master_enabled rpl_semi_sync_master_timeout rpl_semi_sync_master_trace_level rpl_semi_sync_master_wait_for_slave_count
+        rpl_semi_sync_master_wait_no_slave rpl_semi_sync_master_wait_point rpl_semi_sync_slave_enabled rpl_semi_sync_slave_trace_level
     folders: [{path: /var/lib/mysql}]
   # Their tags with one number do not follow those of the official image.
   - title: MySQL

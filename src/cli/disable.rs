@@ -71,6 +71,9 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
         let mut guarded = Vec::new();
         if args.eject {
             guarded = eject::guarded_sets(&cluster, namespace).await?;
+            if !args.accept_data_loss {
+                disable::refuse_during_restore(&cluster, namespace, &guarded).await?;
+            }
             let outlooks = eject::outlooks(&cluster, namespace, &guarded).await?;
             emptied::refuse(&outlooks, args.accept_data_loss)?;
             outlooks.iter().filter_map(|outlook| outlook.loss.as_ref()).for_each(|loss| say!("You have accepted that {loss}"));

@@ -71,6 +71,12 @@ impl Plan {
     pub(crate) async fn require_safe(&self, accepted: Accepted, is_dry_run: bool) -> Result<(), Failure> {
         for member in &self.members {
             member.require_no_exchange().await?;
+            if !accepted.data_loss {
+                member.require_no_restore().await?;
+            }
+            if !accepted.outage {
+                member.require_no_crash_loop().await?;
+            }
             if let Some(obstacle) = &member.obstacle {
                 return Err(format!("{obstacle}. Nothing was changed").into());
             }

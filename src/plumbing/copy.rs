@@ -16,8 +16,8 @@ use kube::{Api, Resource as _, ResourceExt};
 use serde_json::json;
 
 use super::cluster::{Cluster, Namespaced, call};
-use super::isolation;
 use super::failure::Failure;
+use super::isolation;
 use super::messages::printable;
 use super::set::Set;
 

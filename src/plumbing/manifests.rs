@@ -113,7 +113,13 @@ impl Document {
 
 /// The namespace of documents that do not name one: that of all others if there is only one, otherwise `default`.
 pub(crate) fn namespace_of_unnamed<'d>(documents: impl IntoIterator<Item = &'d Document>) -> &'d str {
-    let mut named = documents.into_iter().filter_map(Document::own_namespace);
+    // These backup programs keep their schedules in their own namespace.
+    let is_central = |document: &&Document| {
+        ["velero.io/", "longhorn.io/", "config.kio.kasten.io/"]
+            .iter()
+            .any(|group| document.value.api_version().starts_with(group))
+    };
+    let mut named = documents.into_iter().filter(|document| !is_central(document)).filter_map(Document::own_namespace);
     match named.next() {
         Some(first) if named.all(|namespace| namespace == first) => first,
         _ => "default",

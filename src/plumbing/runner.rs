@@ -144,6 +144,12 @@ impl Runner {
             };
             let lost = match asked {
                 Ok(Outcome { result: RunResult::Refused { why: why @ Refusal::StillRunning }, .. }) => refusal(&why),
+                // The earlier request may have started the run, in a container that has been replaced since.
+                Ok(outcome @ Outcome { result: RunResult::NotStarted { .. } | RunResult::NotFound { .. }, .. })
+                    if tries_left < ASK_AGAIN =>
+                {
+                    return Err(format!("the connection was lost, and afterwards {}", in_words("the runner", &outcome)));
+                }
                 Ok(outcome) => return Ok(outcome),
                 Err(error) if tries_left == ASK_AGAIN && error.is_before_the_request() => {
                     return Ok(not_started(order, errors::chain(&error)));

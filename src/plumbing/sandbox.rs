@@ -156,4 +156,3 @@ pub(crate) async fn create_pod(cluster: &Cluster, namespace: &str, pod: &Pod) ->
     };
     REPEAT.poll(|_| (), create).await?.or_fail(|why| why)
 }
-

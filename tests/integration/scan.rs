@@ -51,3 +51,12 @@ fn a_file_that_cannot_be_read_is_listed_and_ends_the_scan_only_if_it_was_named()
     assert!(report["databases"][1]["set"] == "fine" && report["notChecked"].to_string().contains("template.yaml:2"), "{report}");
     assert_eq!(scan(&template).code, Some(1));
 }
+
+#[test]
+fn a_schedule_of_velero_does_not_draw_a_database_into_its_namespace() {
+    let schedule = "{apiVersion: velero.io/v1, kind: Schedule, metadata: {name: nightly, namespace: velero}}";
+    let manifests = format!("{}\n---\n{schedule}", include_str!("../../examples/quickstart/statefulset.yaml"));
+    let scanned = guardian(&["scan", "--fail-on", "never", "-o", "json", "-f", "-"], &manifests);
+    let report: Value = serde_json::from_str(&scanned.stdout).expect("JSON");
+    assert_eq!(report["databases"][0]["namespace"], "default", "{report}");
+}

@@ -155,10 +155,13 @@ fn stages_of_project() -> Vec<(String, u32, String)> {
 #[test]
 fn each_tier_fits_into_its_minutes_and_no_shard_is_empty() {
     let mut seconds: BTreeMap<String, u32> = BTreeMap::new();
-    for (_, own, tier) in stages_of_project() {
+    let mut total = 0;
+    for (name, own, tier) in stages_of_project() {
         *seconds.entry(tier).or_default() += own;
+        if !include_str!("../../.ci/stages.sh").contains(&format!("\nonly_in_ci={name}\n")) {
+            total += own;
+        }
     }
-    let total: u32 = seconds.values().sum();
     assert!(total <= 470 * 60, "all stages take {total} s");
     assert!(seconds.remove("fixed").is_some_and(|fixed| fixed <= 35 * 60));
     seconds.remove("release");

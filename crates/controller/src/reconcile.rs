@@ -165,16 +165,18 @@ async fn record_own_failures(key: &SetKey, set: &StatefulSet, context: &Context)
 
 /// Ends a snapshot that only waits until it is ready to use. VolumeSnapshots are not watched, so this returns when to look again.
 async fn finish_snapshot(key: &SetKey, set: &StatefulSet, context: &Context) -> Result<Option<Duration>, StoreError> {
-    let state = context.ledgers.remembered(key);
-    let latest = state.as_ref().and_then(|state| state.snapshot.as_ref());
-    let Some((pending, since)) = latest.and_then(|latest| Some((latest, latest.pending?))) else { return Ok(None) };
+    let Some(state) = context.ledgers.remembered(key) else { return Ok(None) };
+    let Some((pending, since)) = state.snapshot.as_ref().and_then(|latest| Some((latest, latest.pending?))) else {
+        return Ok(None);
+    };
     let Some(observed) = context.cluster.look(set, &context.runs).filter(|observed| observed.set.hold.is_none()) else {
         return Ok(None);
     };
     let (guard, now) = (context.cluster.guard(set), context.clock.now());
     // An error must not slow down the passes over this StatefulSet, which may have a failover to carry out.
-    let finished =
-        action::snapshot::finish(&context.actions.client, key, guard.policy(), pending, now).await.unwrap_or_else(|error| {
+    let finished = action::snapshot::finish(&context.actions.client, key, guard.policy(), &state, pending, now)
+        .await
+        .unwrap_or_else(|error| {
             tracing::warn!(
                 namespace = key.namespace,
                 set = key.name,

@@ -53,6 +53,9 @@ impl Recorder {
             note: &record.message,
             id: hash(&(&record.pod_uid, &record.run, &record.reason, record.verdict.as_str(), record.attempt)),
         };
+        if record.pod.is_empty() {
+            return vec![self.send(&observed.namespace, &observed.set.name, &observed.set.uid, &content)];
+        }
         let of_pod = self.events.send(&observed.namespace, &object("v1", "Pod", &record.pod, &record.pod_uid), &content);
         if record.verdict == Verdict::Retrying {
             return vec![of_pod];

@@ -49,10 +49,36 @@ check_failed_copy() {
   local program
   program=$(in_pod follower sh -c 'command -v mariadb-dump || command -v mysqldump')
   in_pod follower mkdir -p /tmp/failing
-  printf '#!/bin/sh\n%s "$@"\nexit 2\n' "$program" | put_file follower "/tmp/failing/${program##*/}"
+  printf '#!/bin/sh\n%s "$@" || exit\ncase $* in *--protocol=tcp*) exit 2;; esac\n' "$program" | put_file follower "/tmp/failing/${program##*/}"
   in_pod follower chmod +x "/tmp/failing/${program##*/}"
   refuses_with 'The copy has failed' run_basic follower copy-source.sh tasks.copy-source PATH=/tmp/failing:/usr/bin:/bin
   fails_with 'is incomplete' with GUARDIAN_AS_IT_IS=true -- task follower dump
+}
+
+# dump_around STATEMENTS runs them while a dump of the leader is held up in its first database.
+dump_around() {
+  task leader dump | { head -c 1000000 > /dev/null && sql leader -e "$1" && cat > /dev/null; }
+}
+
+check_renames() {
+  sql leader -e "create database archive; create table archive.big (body mediumtext); insert into archive.big values (repeat('x', 3e6)), (repeat('y', 3e6));
+    create table shop.next like shop.orders"
+  fails_with 'renamed during the dump.*shop/next to shop/orders' dump_around 'rename table shop.orders to shop.former, shop.next to shop.orders'
+  fails_with 'shop/former to archive/former' dump_around 'rename table shop.former to archive.former'
+  dump_around 'create table shop.later (n int); delete from shop.orders'
+  sql leader -e 'drop database archive; drop table shop.later'
+}
+
+# Each of these would lose rows, or make a wrong replica.
+check_refused_copies() {
+  sql leader -e 'create table shop.counters (n int) engine = MyISAM'
+  refuses_with 'no transactions.*counters' copy_source_in follower
+  sql leader -e 'drop table shop.counters'
+  sql follower -e "insert into shop.orders (item) values ('written on the replica')"
+  if [ "$product" = mysql ]; then
+    refuses_with 'written on follower itself' copy_source_in follower
+    sql follower -e 'reset binary logs and gtids' 2> /dev/null || sql follower -e 'reset master'
+  fi
 }
 
 check_copy_source() {
@@ -64,6 +90,7 @@ check_copy_source() {
     sql follower -e 'stop replica'
     sql leader shop -e "insert into orders (item) values ('missed'); create user late$uses_gtids; grant select on orders to late$uses_gtids;
       create event tick$uses_gtids on schedule every 1 day starts now() + interval 1 day do insert into orders (item) values ('tick')"
+    sql follower -e "set sql_log_bin = 0; create user late$uses_gtids identified by 'outdated', dismissed"
     eventually eval 'purge_in leader | grep "left: 1\."'
     sql follower -e 'start replica'
     eventually has_gap follower
@@ -73,9 +100,12 @@ check_copy_source() {
     sql follower -e 'set sql_log_bin = 0; create table shop.only_here (n int)'
     refuses_with 'has these tables: `shop`.`only_here`' copy_source_in follower
     sql follower -e 'set sql_log_bin = 0; drop table shop.only_here'
+    check_refused_copies
     check_failed_copy
     write_unreadable_event
     prints 'replicates again' copy_source_in follower
+    expect follower "select count(*) from mysql.user where user = 'dismissed' or user like 'late%' and authentication_string <> ''" 0
+    [ "$product" = mysql ] || in_pod follower sh -c "grep -q 'written on the replica' /data/db/before-copy-source-*.sql"
     sql leader -e "set global max_allowed_packet = $packet_limit"
     sql leader -e "insert into shop.orders (item) values ('afterwards'); revoke select on shop.orders from late$uses_gtids"
     eventually has_rows_of follower leader

@@ -311,6 +311,22 @@ dumps_in_a_standby() {
   grep -q '^COPY "public"."orders"' requested
 }
 
+finds_zeroed_pages_and_takes_no_deletion_for_them() {
+  local file
+  sql restored -d shop -c 'create table "lost rows" (id int primary key, note text) with (autovacuum_enabled = off)' \
+    -c 'insert into "lost rows" select n, md5(n::text) from generate_series(1, 60000) n' -c 'vacuum analyze "lost rows"' \
+    -c 'delete from "lost rows" where id > 40000'
+  task restored dump > /dev/null
+  file=$(sql restored -d shop -c "select pg_relation_filepath('\"lost rows\"')")
+  in_pod restored pg_ctl stop > /dev/null
+  in_pod restored dd if=/dev/zero "of=/data/pg/$file" bs=8k seek=100 count=100 conv=notrunc 2> /dev/null
+  start restored
+  fails_with 'has 28000 of the 40000 rows .*lost rows.*damaged' task restored dump
+  task_with GUARDIAN_AS_IT_IS=true restored dump > /dev/null
+  expect_message 'Warning: .*28000 of the 40000'
+  sql restored -d shop -c 'drop table "lost rows"'
+}
+
 finds_damage() {
   local file
   file=$(sql restored -d shop -c "select pg_relation_filepath('orders')")
@@ -319,6 +335,9 @@ finds_damage() {
   start restored
   fails_with 'is damaged.*"shop"' task restored verify
   fails_with '"shop" cannot be dumped.*invalid page' task restored dump
+  if answers_true restored "select current_setting('data_checksums')::bool"; then
+    eventually prints checksum-failed hook restored postgres-basic inspect.sh inspect
+  fi
 }
 
 # shellcheck source=migration.sh
@@ -330,7 +349,7 @@ more_checks() {
   run_checks keeps_new_passwords describes_itself replaces_while_in_use refuses_what_is_not_empty keeps_a_late_write restores_one_database \
     leaves_no_process_behind_if_one_is_slow \
     leaves_a_usable_server_after_a_failure recovers_from_a_killed_load loads_with_another_superuser works_with_the_released_script \
-    names_what_it_leaves_out dumps_in_a_standby finds_damage \
+    names_what_it_leaves_out dumps_in_a_standby finds_zeroed_pages_and_takes_no_deletion_for_them finds_damage \
     tells_each_change_by_its_digest describes_its_server quotes_every_name loads_with_an_older_psql keeps_the_data_if_another_version_fails \
     shares_tables_among_sessions refuses_a_dump_that_lacks_a_database declines_in_a_temporary_server
 }

@@ -64,7 +64,11 @@ async fn copies_of_all_volumes_start_with_the_newest_data_too() -> Outcome {
         let done =
             guardian(&["snapshot", "-n", &ns.name, "app", "--installation", &installation(), "-o", "json"]).await?.json()?;
         let from = done["name"].as_str().unwrap_or_default();
-        let copy = guardian(&["restore", "snapshot", "-n", &ns.name, "app", "--from", from, "--to", "copy", "--skip-isolation-test"]).await?.ok()?.stdout;
+        let copy =
+            guardian(&["restore", "snapshot", "-n", &ns.name, "app", "--from", from, "--to", "copy", "--skip-isolation-test"])
+                .await?
+                .ok()?
+                .stdout;
         ns.kubectl.with_input(&["apply", "-f", "-"], &copy).await?.ok()?;
         ns.settled("copy").await?;
         is_seeded(ns, "copy").await

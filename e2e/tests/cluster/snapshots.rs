@@ -60,7 +60,11 @@ async fn a_copy_has_what_was_written_before_the_snapshot_and_the_original_goes_o
     namespace::enabled("snapshot", async |ns| {
         let snapshot = snapshotted(ns, PAIR).await?;
         let from = snapshot["name"].as_str().unwrap_or_default();
-        let copy = guardian(&["restore", "snapshot", "-n", &ns.name, "app", "--from", from, "--to", "copy", "--skip-isolation-test"]).await?.ok()?.stdout;
+        let copy =
+            guardian(&["restore", "snapshot", "-n", &ns.name, "app", "--from", from, "--to", "copy", "--skip-isolation-test"])
+                .await?
+                .ok()?
+                .stdout;
         ns.kubectl.with_input(&["apply", "-f", "-"], &copy).await?.ok()?;
         ns.settled("copy").await?;
         assert_eq!(ns.kubectl.exec("copy-0", &["redis-cli", "-e", "get", "order"]).await?, "7\n");
@@ -81,7 +85,11 @@ async fn both_volumes_of_a_pod_are_taken_at_once_and_a_copy_has_both() -> Outcom
         let from = snapshot["name"].as_str().unwrap_or_default();
         let group = format!("app-0-{from}");
         assert!(snapshot["cuts"][0]["group"] == *group && snapshot["cuts"][1]["group"] == *group, "{snapshot}");
-        let copy = guardian(&["restore", "snapshot", "-n", &ns.name, "app", "--from", from, "--to", "copy", "--skip-isolation-test"]).await?.ok()?.stdout;
+        let copy =
+            guardian(&["restore", "snapshot", "-n", &ns.name, "app", "--from", from, "--to", "copy", "--skip-isolation-test"])
+                .await?
+                .ok()?
+                .stdout;
         ns.kubectl.with_input(&["apply", "-f", "-"], &copy).await?.ok()?;
         ns.settled("copy").await?;
         assert_eq!(ns.kubectl.exec("copy-0", &["cat", "/data/order", "/log/order"]).await?, "7\n7\n");

@@ -63,7 +63,7 @@ choose_login() {
   return 1
 }
 
-fail() { echo "$1" >&2; exit 1; }
+fail() { echo "$*" >&2; exit 1; }
 
 # Since 11.4, MariaDB's client verifies the server, and so demands TLS even on the socket. The server may have none, and its certificate
 # seldom has the name by which a pod reaches it.

@@ -1,6 +1,6 @@
 #!/bin/sh
 # The task copy-source. It replaces the databases of a replica by a dump of its source, and lets it follow from that position on.
-# The accounts that it lacks are created. It can be repeated after a failure.
+# It gets the source's accounts too. The task can be repeated after a failure.
 # shellcheck disable=SC2016,SC2154 # The backquotes are SQL, and the included files set the variables.
 set -eu
 export LC_ALL=C
@@ -15,6 +15,8 @@ export LC_ALL=C
 . ./accounts.sh
 
 . ./gap.sh
+
+. ./own-rows.sh
 
 UNREACHABLE="The source cannot be asked. $LOGIN_ADVICE Nothing was changed."
 
@@ -82,8 +84,23 @@ print_source() {
   echo "select '$END_MARK';"
 }
 
-copy_databases() {
+# The snapshot does not cover such tables, so the replica would apply their newer changes a second time.
+require_only_transactional_tables() {
+  others=$(in_source query "select $(one_line "concat($TABLE)") $TABLES and engine in ('MyISAM', 'Aria', 'MEMORY', 'CSV', 'ARCHIVE') limit 10") ||
+    fail "$UNREACHABLE"
+  [ -z "$others" ] || fail "These tables of the source have no transactions, so they cannot be copied as of one moment:" \
+    "$(lines "$others" | tr '\n' ' ')Convert them with ALTER TABLE ... ENGINE = InnoDB first. Nothing was changed."
+}
+
+# The new position skips the changes of accounts too, so those of the source take the place of all but the task's own.
+drop_databases_and_accounts() {
   query "select concat('drop database ', $(identifier schema_name), ';') $DATABASES" | { echo 'set foreign_key_checks = 0;'; cat; } | run_unlogged
+  statement="concat('drop user ', $ACCOUNT)"
+  if $is_mariadb; then statement="if(is_role = binary 'Y', concat('drop role ', quote(user)), $statement)"; fi
+  query "select concat($statement, ';') $ACCOUNTS and user <> 'PUBLIC' and cast(user as binary) <> $(bytes "$user")" | run_unlogged
+}
+
+copy_databases() {
   # The dump sets the GTIDs of a server that has none.
   if ! $is_mariadb && [ "$(in_source query 'select @@gtid_mode')" = ON ]; then
     query 'reset master' 2> /dev/null || query 'reset binary logs and gtids'
@@ -134,14 +151,18 @@ read_replica_status
 [ -n "$status" ] || fail "$GUARDIAN_POD is no replica. Nothing was changed."
 $sees_everything || fail "The user $user may not copy all data. $LOGIN_ADVICE Nothing was changed."
 require_source_with_all_data
+require_no_own_transactions
+require_only_transactional_tables
 [ -n "$(in_source query "select 1 $DATABASES limit 1")" ] || fail 'The source has no database. Nothing was changed.'
 ! $is_mariadb || in_source finds_gtids_in_log || in_source query 'flush local binary logs' || fail "$UNREACHABLE"
+keep_rows_unless_compared
 replica stop
 change_settings
 # This table outlasts the pod, and keeps a dump from being made here.
 lines "create database if not exists ${LOADS%.*}; create table if not exists $LOADS (name varbinary(256) primary key);" | run_unlogged
 # A view needs its definer, but a grant on a table needs that table.
 accounts=$(in_source print_source_accounts)
+drop_databases_and_accounts
 lines "$accounts" | run_unlogged --force > /dev/null 2>&1 || true
 copy_databases
 lines "$accounts" | run_unlogged --force > /dev/null 2>&1 || warn "Some privileges of the source were not granted in $GUARDIAN_POD."

@@ -9,6 +9,8 @@
 
 . ./log-position.sh
 
+. ./renames.sh
+
 has_applied() { read_replica_status && [ "$(own_position)" -ge "$goal" ]; }
 
 # is_synchronised SETTING reads with a setting that makes a member wait for all that its cluster has committed.
@@ -130,7 +132,9 @@ dump() {
   fi
   # A view needs the privileges of its definer, but a grant on a table needs that table.
   lines "$grants" | sed '/`\.`/d'
+  table_ids=$(print_table_ids)
   print_databases
+  require_same_names "$table_ids"
   lines "$grants" | sed -n '/`\.`/p' | with_oracle_mode
   print_events
   echo "select '$END_MARK';"

@@ -11,7 +11,12 @@ report_binary_logs() {
   [ $((free_mib * 2)) -lt "$volume_mib" ] && base=$(ask_server 'select @@log_bin_basename') || return 0
   logs_mib=$(du -cm "$base".[0-9]* 2> /dev/null | tail -n 1 | cut -f1)
   [ $((${logs_mib:-0} * 4)) -ge "$volume_mib" ] || return 0
-  echo "warning: Binary logs fill more than a quarter of the volume. \`guardian run -n $GUARDIAN_NAMESPACE ${GUARDIAN_POD%-*} purge-binary-logs --pod $GUARDIAN_POD\` removes all but the newest, also from a full volume. A replica that is away then needs a new copy. To keep fewer, lower binlog_expire_logs_seconds. [binary-logs-fill-volume]"
+  # Since 11.4, MariaDB expires no log unless so many replicas are connected.
+  needed=$(ask_server "show global variables like 'slave_connections_needed_for_purge'" | cut -f 2)
+  connected=$(ask_server "select count(*) from information_schema.processlist where command like 'Binlog Dump%'")
+  expiry='lower binlog_expire_logs_seconds'
+  [ "${needed:-0}" -le "${connected:-0}" ] || expiry="set slave_connections_needed_for_purge to 0, and $expiry"
+  echo "warning: Binary logs fill more than a quarter of the volume. \`guardian run -n $GUARDIAN_NAMESPACE ${GUARDIAN_POD%-*} purge-binary-logs --pod $GUARDIAN_POD\` removes all but the newest, also from a full volume. A replica that is away then needs a new copy. To keep fewer, $expiry. [binary-logs-fill-volume]"
 }
 
 report_largest_tables() {

@@ -43,8 +43,9 @@ impl Args {
             return Err(Failure::usage(format!("a copy needs another name than {to}")));
         }
         target.open(connection, async |set| {
-            let copy = copy::of_snapshot(&set, from, to, &without.volumes, storage_class.as_deref(), !skip_isolation_test).await?;
-Ok(print_manifests(&copy)?)
+            let copy =
+                copy::of_snapshot(&set, from, to, &without.volumes, storage_class.as_deref(), !skip_isolation_test).await?;
+            Ok(print_manifests(&copy)?)
         })
     }
 }

@@ -102,11 +102,16 @@ impl Args {
         let arguments = self.arguments(namespace, until);
         if let Some(worker) = self.job.flags.worker(cluster, [&format!("{namespace}-{set}"), "restore"], arguments).await? {
             let original = Original { namespace, set, installation: &cluster.installation };
-            let rights = if self.replace {
+            let mut rights = if self.replace {
                 Rights::of_replacement(original)
             } else {
                 Rights::of_recovery(original, self.to.as_deref(), class)
             };
+            if let Some((namespace, set)) = self.of.as_deref().and_then(|of| of.split_once('/'))
+                && cluster.set(namespace, set).await.is_ok()
+            {
+                rights = rights.with_newest_log_of(Original { namespace, set, ..original });
+            }
             // The Job's log has the details, which only it can find out.
             self.confirm_exchange(
                 cluster,

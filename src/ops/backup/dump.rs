@@ -12,8 +12,8 @@ use guardian_core::backup::loading::REPLACE_VARIABLE;
 use guardian_core::ledger::State;
 use guardian_core::lifecycle::command::{Command, DECLINED, Refused};
 use guardian_hook::protocol::{Outcome, RunResult};
-use tokio::io::{AsyncWrite, AsyncWriteExt as _};
-use tokio::time::sleep;
+use tokio::io::{self, AsyncWrite, AsyncWriteExt as _};
+use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::no_dump::NoDump;
@@ -25,6 +25,9 @@ use crate::plumbing::wait::{self, Found};
 
 /// How long a dump waits for a pod that is busy. The limit of the whole backup usually ends the wait sooner.
 const BUSY: Duration = Duration::from_hours(24);
+
+/// A dump holds locks, behind which the application can wait. So it ends if the repository has taken nothing for this long.
+const STALLED: Duration = Duration::from_mins(1);
 
 /// Whether a refusal ends by itself, so that it is worth waiting.
 pub(super) const fn is_passing(refused: &Refused) -> bool {
@@ -55,17 +58,24 @@ pub(super) async fn run(
     (order.request.ends_with_client, order.request.receipts) = (true, true);
 
     let transcript = Mutex::new(Transcript::default());
-    let streamed = stop.run_until_cancelled(stream(runner, &order, &transcript, sink)).await.flatten();
+    let streamed = stop.run_until_cancelled(stream(runner, &order, &transcript, sink, STALLED)).await;
     let outcome = match &streamed {
-        Some((ended, _)) => ended.clone().ok(),
-        None => runner.abandoned(&order).await,
+        Some(Ok((ended, _))) => ended.clone().ok(),
+        _ => runner.abandoned(&order).await,
     };
     if let Some(outcome) = &outcome
         && let Err(error) = runner.close(view.observed(), &order, outcome, |_| ()).await
     {
         say!("Warning: the end of the dump is not in the history yet: {error}");
     }
-    let (ended, bytes) = streamed.ok_or_else(|| NoDump::Final("the dump was stopped".into()))?;
+    let (ended, bytes) = match streamed {
+        Some(Ok(streamed)) => streamed,
+        Some(Err(error)) if error.kind() == io::ErrorKind::TimedOut => {
+            let why = "the repository has taken nothing for a minute, so the dump was ended, and has given up its locks";
+            return Err(NoDump::Final(why.into()));
+        }
+        _ => return Err(NoDump::Final("the dump was stopped".into())),
+    };
 
     let mut transcript = std::mem::take(&mut *transcript.lock());
     let has_declined = bytes == 0 && outcome.is_some_and(|outcome| outcome.result == RunResult::Exited { code: DECLINED.into() });
@@ -90,7 +100,7 @@ pub(super) async fn unrecorded(
 ) -> Result<bool, Failure> {
     let (mut order, transcript) = (runner.unrecorded(ordinal, command).await?, Mutex::new(Transcript::default()));
     (order.request.ends_with_client, order.request.receipts) = (true, true);
-    let Some((ended, _)) = stop.run_until_cancelled(stream(runner, &order, &transcript, sink)).await.flatten() else {
+    let Some(Ok((ended, _))) = stop.run_until_cancelled(stream(runner, &order, &transcript, sink, BUSY)).await else {
         return Ok(false);
     };
     let mut transcript = std::mem::take(&mut *transcript.lock());
@@ -101,7 +111,8 @@ pub(super) async fn unrecorded(
     Ok(sink.write_all(&transcript.output).await.is_ok())
 }
 
-/// Writes the standard output of a run to `sink`. Returns how the run has ended and the number of bytes, or `None` if `sink` has failed.
+/// Writes the standard output of a run to `sink`. Returns how the run has ended and the number of bytes. It fails if `sink` does,
+/// or if that takes nothing within `patience`.
 ///
 /// The runner gets no receipts while `sink` is blocked, so a slow bucket or the rate limit slows the dump down, and memory stays constant.
 async fn stream(
@@ -109,7 +120,8 @@ async fn stream(
     order: &Order,
     transcript: &Mutex<Transcript>,
     sink: &mut (impl AsyncWrite + Unpin),
-) -> Option<(Result<Outcome, String>, usize)> {
+    patience: Duration,
+) -> io::Result<(Result<Outcome, String>, usize)> {
     let (mut run, mut piece, mut bytes) = (pin!(runner.wait(order, transcript)), Vec::new(), 0);
     loop {
         let ended = poll_fn(|context| match run.as_mut().poll(context) {
@@ -120,12 +132,20 @@ async fn stream(
         let ended = ended.await;
         piece.clear();
         std::mem::swap(&mut piece, &mut transcript.lock().output);
-        tokio::join!(sink.write_all(&piece), pace(piece.len(), runner.rate_limit)).0.ok()?;
+        tokio::join!(write_steadily(sink, &piece, patience), pace(piece.len(), runner.rate_limit)).0?;
         bytes += piece.len();
         if let Some(ended) = ended {
-            return Some((ended, bytes));
+            return Ok((ended, bytes));
         }
     }
+}
+
+/// Writes in small parts, so that a slow repository does not count as one that hangs.
+async fn write_steadily(sink: &mut (impl AsyncWrite + Unpin), bytes: &[u8], patience: Duration) -> io::Result<()> {
+    for part in bytes.chunks(256 << 10) {
+        timeout(patience, sink.write_all(part)).await??;
+    }
+    Ok(())
 }
 
 /// Takes the time that the rate limit allows for so many bytes. Time that a slow bucket has cost is not made up for later.
@@ -140,6 +160,25 @@ mod tests {
     use tokio::time::Instant;
 
     use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_slow_receiver_gets_everything_and_one_that_hangs_ends_the_dump() {
+        for (pause, expected) in [(50, None), (70, Some(io::ErrorKind::TimedOut))] {
+            let (mut sink, mut receiver) = io::duplex(256 << 10);
+            let receive = async {
+                loop {
+                    sleep(Duration::from_secs(pause)).await;
+                    io::AsyncReadExt::read_exact(&mut receiver, &mut vec![0; 256 << 10]).await.unwrap();
+                }
+            };
+            let dump = vec![0; 4 << 20];
+            let written = tokio::select! {
+                written = write_steadily(&mut sink, &dump, STALLED) => written,
+                never = receive => never,
+            };
+            assert_eq!(written.err().map(|error| error.kind()), expected);
+        }
+    }
 
     #[tokio::test(start_paused = true)]
     async fn pieces_take_the_time_of_their_bytes_at_the_rate_limit_and_none_without_one() {

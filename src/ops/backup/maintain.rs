@@ -13,16 +13,18 @@ use crate::plumbing::set::Set;
 
 /// Runs `restic check` once a week, and after damage.
 pub(super) async fn check_if_due(set: &Set, settings: &Settings) -> Result<(), Failure> {
-    if set.ledger().await?.state.is_check_due(now()) {
-        let checked = settings.run(set, CHECK, async |stop| {
-            let restic = Restic::new(stop);
-            restic.share_damage(set).await?;
-            restic.check().await?;
-            set.note(|ledger| ledger.state.content.damage = None).await?;
-            Ok("`restic check` has found no error".to_owned())
-        });
-        say!("{}", checked.await?);
-    }
+    if set.ledger().await?.state.is_check_due(now()) { check(set, settings).await } else { Ok(()) }
+}
+
+pub(super) async fn check(set: &Set, settings: &Settings) -> Result<(), Failure> {
+    let checked = settings.run(set, CHECK, async |stop| {
+        let restic = Restic::new(stop);
+        restic.share_damage(set).await?;
+        restic.check().await?;
+        set.note(|ledger| ledger.state.content.damage = None).await?;
+        Ok("`restic check` has found no error".to_owned())
+    });
+    say!("{}", checked.await?);
     Ok(())
 }
 

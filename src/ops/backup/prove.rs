@@ -58,15 +58,23 @@ impl Proof {
             return Ok(());
         }
         let (site, mut proven) = (self.site(set), None);
+        let mut needs_check = false;
         let ended = settings.run(set, PROOF, async |stop| {
             let original = Runner::of(set.clone()).await?;
             if self.of_snapshot {
                 return unless_stopped(stop, self.prove_snapshot(&original.policy, &site, settings)).await;
             }
-            let (backup, summary) = self.prove_backup(&original.policy, &site, settings, &Restic::new(stop)).await?;
+            let restic = Restic::new(stop);
+            let result = self.prove_backup(&original.policy, &site, settings, &restic).await;
+            // Known damage is reported already, and needs a repair before any check.
+            needs_check = restic.has_failed_to_read.get() && result.as_ref().is_err_and(|error| !damage::has_caused(error));
+            let (backup, summary) = result?;
             Ok(format!("{} restores: {summary}", proven.insert(backup)))
         });
         let ended = ended.await.map(|summary| report(&summary));
+        if needs_check {
+            maintain::check(set, settings).await.unwrap_or_else(|error| say!("guardian: {error}"));
+        }
         // The copy has the Secrets with which the image is pulled, so it stays until both proofs have ended.
         let mut replayed = Ok(());
         if self.point_in_time.is_some() {

@@ -45,6 +45,8 @@ pub(crate) struct Restic {
     is_read_only: Cell<bool>,
     /// Whether the repository is known to be damaged, or `None` before the first listing.
     is_damaged: Cell<Option<bool>>,
+    /// Whether a file could not be read, for whatever reason.
+    pub(super) has_failed_to_read: Cell<bool>,
     /// A temporary repository on this machine, in place of the one that the environment names.
     local: Option<PathBuf>,
 }
@@ -232,6 +234,9 @@ impl Restic {
         stop: &CancellationToken,
     ) -> Result<(), ResticError> {
         let ended = self.download(id, file, to, stop).await;
+        if ended.as_ref().is_err_and(|error| error.problem != Problem::Stopped) {
+            self.has_failed_to_read.set(true);
+        }
         Box::pin(self.record_if_damaged(&ended, Finding::Damaged(id))).await;
         ended
     }

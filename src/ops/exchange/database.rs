@@ -157,6 +157,11 @@ impl Database {
         self.shell(pod, include_str!("shut-down.sh"), arguments, SHUTDOWN).await.map(drop)
     }
 
+    /// Copies the configuration files from the old data to the new one. Returns a sentence about each thing that differs.
+    pub(super) async fn carry_settings(&self, pod: &str, old: String, new: String) -> Result<String, ExecError> {
+        self.shell(pod, include_str!("dump/carry-settings.sh"), vec![old, new], QUESTION).await
+    }
+
     /// A path for a dump: on a volume with these folders of the server, or else among the guardian's files.
     pub(super) async fn file_for_dump(&self, pod: &str, folders: &[String]) -> Result<String, Failure> {
         let mounts = migration::mounts_with(&self.pod(pod).await?, self.container(), folders);

@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use guardian_core::admission;
+use guardian_core::exchange::crash_loop::{advice_to_set_aside, crash_loop};
 use guardian_core::policy::{Policy, Poll};
+use guardian_core::request::exclusion::Disruption;
 use guardian_core::request::first_restart;
 use guardian_core::request::leaving::{self, Dependence};
 use guardian_objects::{CronJob, Object, Pod, Service, names};
@@ -73,6 +75,25 @@ impl Member {
         let Ok(ledger) = self.set.ledger().await else { return Ok(()) };
         let Some(open) = ledger.state.open_exchange() else { return Ok(()) };
         Err(format!("the database stays guarded while {}: {}", open.progress(), open.advice(&self.set.namespace)).into())
+    }
+
+    /// A restart would end a restore halfway. If the ledger cannot be read, the way out stays open.
+    pub(super) async fn require_no_restore(&self) -> Result<(), Failure> {
+        let Ok(ledger) = self.set.ledger().await else { return Ok(()) };
+        let admitted = ledger.state.admit(Disruption::Leave, &self.set.namespace, self.set.name());
+        Ok(admitted
+            .map_err(|why| format!("the database stays guarded, because {why}. To go on anyway, add --accept-data-loss"))?)
+    }
+
+    /// Only a guarded database can be restored, so a server that crashes by itself gets that advice first.
+    pub(super) async fn require_no_crash_loop(&self) -> Result<(), Failure> {
+        let view = self.set.view().await?;
+        let has_backup = view.ledger.as_ref().is_some_and(|ledger| ledger.state.content.last_good.is_some());
+        let has_started = |pod: &Pod| pod.init_statuses().iter().all(|init| init.exit_code() == Some(0));
+        let is_restorable = has_backup && view.is_guarded() && view.pods.values().all(has_started);
+        let Some(crash) = crash_loop(view.pods.values()).filter(|_| is_restorable) else { return Ok(()) };
+        let restore = advice_to_set_aside(&self.set.namespace, self.set.name(), "latest");
+        Err(format!("the database stays guarded, because {crash}. {restore}. That needs the guardian. To go on anyway, add --accept-outage").into())
     }
 
     pub(super) fn dependences(&self, services: &[Service]) -> Vec<Dependence> {

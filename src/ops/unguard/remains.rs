@@ -87,6 +87,9 @@ pub(super) async fn objects(Member { set, policy, .. }: &Member) -> Vec<String> 
     if stored.template().annotation(names::RESTARTED_AT).is_some() {
         all.push(format!("The annotation {} of its pod template, as after `kubectl rollout restart`.", names::RESTARTED_AT));
     }
+    for exchange in set.ledger().await.map(|ledger| ledger.state.exchanges).unwrap_or_default() {
+        all.push(format!("Files on its volumes, because {}: {}.", exchange.progress(), exchange.advice(&set.namespace)));
+    }
     all.extend(leaving::traces(policy.as_ref()).map(str::to_owned));
     if let Some(policy) = policy.as_ref().map(|policy| policy.name.as_str())
         && exists(set, policy).await

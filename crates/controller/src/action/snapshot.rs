@@ -9,7 +9,7 @@ use guardian_cluster::set_key::SetKey;
 use guardian_cluster::snapshot::SnapshotFields;
 use guardian_cluster::snapshot::volume_snapshots;
 use guardian_cluster::{ApiError, call};
-use guardian_core::ledger::Snapshot;
+use guardian_core::ledger::{Snapshot, State};
 use guardian_core::lifecycle::snapshot::stored::{self, Stored};
 use guardian_core::policy::Policy;
 use guardian_objects::names;
@@ -32,6 +32,7 @@ pub(crate) async fn finish(
     client: &Client,
     set: &SetKey,
     policy: Option<&Policy>,
+    state: &State,
     pending: &Snapshot,
     now: Timestamp,
 ) -> Result<Option<Finished>, ApiError> {
@@ -48,7 +49,7 @@ pub(crate) async fn finish(
             call("annotate the VolumeSnapshot", api.patch_metadata(&cut.name, &PatchParams::default(), &mark)).await?;
         }
     }
-    let expired = policy.map(|policy| stored::expired(policy, &snapshot, &all)).unwrap_or_default();
+    let expired = policy.map(|policy| stored::expired(policy, state, &snapshot, &all)).unwrap_or_default();
     let pruning = match delete(client, &api, &set.namespace, &expired).await {
         Ok(()) if expired.is_empty() => None,
         Ok(()) => {

@@ -117,7 +117,10 @@ impl Scaling<'_> {
         let old_end = self.leaving().end;
         let departed = members.ledger.data.topology.last_member.map_or(0, |last| last.saturating_add(1).saturating_sub(old_end));
         let all = self.set.replicas() as usize + leaving + departed as usize;
-        let primaries = members.pods.values().filter(|pod| pod.labels.get(names::ROLE).is_some_and(|role| USUAL_PRIMARY.contains(&role.as_str())));
+        let primaries = members
+            .pods
+            .values()
+            .filter(|pod| pod.labels.get(names::ROLE).is_some_and(|role| USUAL_PRIMARY.contains(&role.as_str())));
         let are_separate = primaries.count() == self.from as usize;
         let has_majority = |working: usize| working * 2 > all;
         if are_separate || !members.ledger.has_own_data() || has_majority(staying) || !has_majority(staying + leaving) {

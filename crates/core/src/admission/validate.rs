@@ -26,6 +26,7 @@ pub(super) fn policy(review: &Review<'_>, map: &ConfigMap, facts: &ClusterFacts)
     let mut verdict = Verdict::untouched(Reason::ValidPolicy);
     if old.as_ref().is_none_or(|old| is_to_be_approved(old, map)) {
         verdict = author_may_not(review, map, facts)
+            .or_else(|| policy.discarded_dump().map(|message| Verdict::deny(Reason::InvalidPolicy, 422, message)))
             .or_else(|| schedules::denial(&policy, &review.namespace, map, old.as_ref(), facts))
             .unwrap_or_else(|| approved(review, &policy));
     }

@@ -2,9 +2,12 @@
 //!
 //! restic uploads nothing that its index lists, so a new backup can refer to a file that is lost. Once damage is known, each new
 //! snapshot is therefore stored as [`UNREAD`], and counts only after it has been read back. The findings are snapshots of the host
-//! [`HOST`], so all users of the repository see them, also without a cluster. A check of all data removes them.
+//! [`HOST`], so all users of the repository see them, also without a cluster. A check of all data removes them, or
+//! ends them with a further finding if the repository is append-only.
 
 use std::collections::BTreeSet;
+
+use jiff::Timestamp;
 
 use super::stored::Snapshot;
 
@@ -25,9 +28,17 @@ pub enum Finding<'a> {
     Whole(&'a str),
     /// A check has found errors.
     FailedCheck,
+    /// A check has read all data after the findings up to this time.
+    Repaired(Timestamp),
 }
 
 impl Finding<'_> {
+    /// The finding that ends these findings.
+    #[must_use]
+    pub fn repair_of(findings: &[Snapshot]) -> Self {
+        Self::Repaired(findings.iter().map(|finding| finding.time).max().unwrap_or_default())
+    }
+
     /// The tag of its snapshot.
     #[must_use]
     pub fn tag(self) -> String {
@@ -35,17 +46,20 @@ impl Finding<'_> {
             Self::Damaged(id) => format!("damaged={id}"),
             Self::Whole(id) => format!("whole={id}"),
             Self::FailedCheck => "damaged=repository".to_owned(),
+            Self::Repaired(until) => format!("repaired-until={until}"),
         }
     }
 }
 
 /// Marks the snapshots that do not count. Returns whether the repository is known to be damaged.
 pub fn mark(snapshots: &mut [Snapshot]) -> bool {
-    let named = |key| BTreeSet::from_iter(snapshots.iter().filter_map(|snapshot| snapshot.tag(key)).map(str::to_owned));
+    let repaired: Option<Timestamp> = snapshots.iter().filter_map(|snapshot| snapshot.tag("repaired-until")?.parse().ok()).max();
+    let since_repair = || snapshots.iter().filter(|snapshot| Some(snapshot.time) > repaired);
+    let named = |key| BTreeSet::from_iter(since_repair().filter_map(|snapshot| snapshot.tag(key)).map(str::to_owned));
     let damaged = named("damaged");
     let whole = named("whole");
     // Only a check of all data removes findings. So what was stored during an earlier damage has been read by such a check.
-    let findings = snapshots.iter().filter(|snapshot| snapshot.tag("damaged").or(snapshot.tag("whole")).is_some());
+    let findings = since_repair().filter(|snapshot| snapshot.tag("damaged").or(snapshot.tag("whole")).is_some());
     let known_since = findings.map(|finding| finding.time).min().filter(|_| !damaged.is_empty());
     for snapshot in snapshots {
         let is_of_this_damage = known_since.is_some_and(|since| snapshot.time >= since);
@@ -84,6 +98,17 @@ mod tests {
         let mut all: Vec<Snapshot> = serde_json::from_value((1..).zip(history).map(on_day).collect()).unwrap();
         assert!(mark(&mut all));
         assert_eq!(Vec::from_iter(all.into_iter().filter(|one| one.is_damaged).map(|one| one.id)), ["lost", "new"]);
+    }
+
+    #[test]
+    fn a_repair_ends_the_findings_that_its_check_has_seen_and_no_later_one() {
+        let on_day = |day: u8, tag: String| json!({"id": "finding", "tags": [tag], "time": format!("2027-01-0{day}T03:00:00Z")});
+        let repair = on_day(3, Finding::Repaired("2027-01-01T03:00:00Z".parse().unwrap()).tag());
+        for (day, is_damaged) in [(1, false), (2, true)] {
+            let mut all: Vec<Snapshot> =
+                serde_json::from_value(json!([on_day(day, Finding::FailedCheck.tag()), repair])).unwrap();
+            assert_eq!(mark(&mut all), is_damaged);
+        }
     }
 
     #[test]

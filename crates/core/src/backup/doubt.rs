@@ -9,7 +9,7 @@ use crate::ledger::{DataLoss, Fingerprint, GoodBackup, State, Window};
 
 impl State {
     /// Whether the present data may not be the right one: the controller has seen a loss, the backups suggest one, or a load has
-    /// not succeeded. Nothing is deleted from the repository meanwhile.
+    /// not succeeded. No backup, snapshot or volume of a member is deleted meanwhile.
     #[must_use]
     pub const fn doubts_data(&self) -> bool {
         self.data.loss.is_some() || self.content.suspicion.is_some() || self.content.incomplete.is_some()
@@ -59,6 +59,12 @@ impl State {
                 "The archive has the data up to {to}, and `guardian restore time {target} --to-time {to} --replace` restores it. "
             )
         });
+        let snapshot = self.content.last_snapshot.as_ref().filter(|snapshot| snapshot.time <= *since);
+        let of_snapshot = snapshot.map(|GoodBackup { id, time }| {
+            format!(
+                "The newest snapshot is of {time:.0}, and `guardian restore snapshot {target} --from {id} --to NAME` opens it. "
+            )
+        });
         let restore = |id: &str| format!("`guardian restore dump {target} --backup {id} --replace`");
         let of_dump = match (dump, &of_archive) {
             (Some(GoodBackup { id, time }), None) => {
@@ -73,13 +79,14 @@ impl State {
             }
             // `elsewhere` names the backups of a predecessor.
             (None, None) if self.data.succession.as_ref().is_some_and(|succession| succession.has_backup) => String::new(),
-            (None, None) => "The guardian knows no backup of it. ".to_owned(),
-            (None, Some(_)) => String::new(),
+            (None, None) if of_snapshot.is_none() => "The guardian knows no backup of it. ".to_owned(),
+            (None, _) => String::new(),
         };
         let elsewhere: String = self.data.elsewhere.iter().flat_map(|sentence| [sentence, " "]).collect();
         Some(format!(
-            "the data is gone since {since:.0}, because {why}. {elsewhere}{}{of_dump}If the present data is right, run `guardian data accept {target}`",
-            of_archive.unwrap_or_default()
+            "the data is gone since {since:.0}, because {why}. {elsewhere}{}{of_dump}{}If the present data is right, run `guardian data accept {target}`",
+            of_archive.unwrap_or_default(),
+            of_snapshot.unwrap_or_default()
         ))
     }
 

@@ -17,24 +17,25 @@ pub struct Requests {
     /// A write that restic has given up.
     refused: Option<String>,
     has_failed_to_lock: bool,
+    /// Whether the last message about a request was about a pack. Azure's answer follows in further lines.
+    is_about_pack: bool,
+    has_seen_damage: bool,
 }
 
-/// Whether a message of restic says that stored data is missing or wrong. A request that has failed says nothing about the data.
-#[must_use]
-pub fn tells_of_damage(line: &str) -> bool {
-    let signs = [
-        "ciphertext verification failed",
-        "decrypting blob",
-        "wrong data",
-        "not found in repository",
-        "not found in index",
-        "invalid data returned",
-        "repository contains errors",
-    ];
-    let is_pack_gone =
-        line.contains("<data/") && ["does not exist", "no such file", "too short"].iter().any(|sign| line.contains(sign));
-    is_pack_gone || signs.iter().any(|sign| line.contains(sign))
-}
+/// How a folder, S3, GCS, Azure and B2 say that a file is missing or cut short.
+const FILE_IS_GONE: [&str; 7] =
+    ["no such file", "does not exist", "doesn't exist", "BlobNotFound", ": 404: ", "too short", "restic-file-too-short"];
+
+/// How restic says that stored data is missing or wrong. A request that has failed says nothing about the data.
+const DAMAGE: [&str; 7] = [
+    "ciphertext verification failed",
+    "decrypting blob",
+    "wrong data",
+    "not found in repository",
+    "not found in index",
+    "invalid data returned",
+    "repository contains errors",
+];
 
 /// What `restic snapshots` has left out. It succeeds all the same, and says so only in a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -56,6 +57,11 @@ impl Omission {
 impl Requests {
     /// Takes a line of restic's standard error.
     pub fn hear(&mut self, line: &str, at: Duration) {
+        if line.contains("(<") || line.contains("<data/") {
+            self.is_about_pack = line.contains("<data/") && !line.starts_with("Save(");
+        }
+        let has_any = |signs: &[&str]| signs.iter().any(|sign| line.contains(sign));
+        self.has_seen_damage |= has_any(&DAMAGE) || self.is_about_pack && has_any(&FILE_IS_GONE);
         self.has_failed_to_lock |= line.starts_with("Save(<lock/") || line.contains("unable to create lock in backend");
         if let Some((request, _)) = line.split_once(" returned error, retrying after ") {
             line.clone_into(&mut self.failing.entry(request.to_owned()).or_insert((at, String::new())).1);
@@ -75,6 +81,12 @@ impl Requests {
     pub fn hopeless(&self, at: Duration) -> Option<&str> {
         let mut too_long = self.failing.values().filter(|(since, _)| at.saturating_sub(*since) >= PATIENCE);
         self.refused.as_deref().or_else(|| too_long.next().map(|(_, message)| message.as_str()))
+    }
+
+    /// Whether restic has said that stored data is missing or wrong.
+    #[must_use]
+    pub const fn has_seen_damage(&self) -> bool {
+        self.has_seen_damage
     }
 
     /// Whether restic could not write its lock, as in a repository that is read-only.
@@ -104,8 +116,23 @@ mod tests {
         assert!(is_ended(&[RETRY, "Save(<data/ffffffff00>) operation successful after 1 retries"], 30));
     }
 
+    fn tells_of_damage(lines: &str) -> bool {
+        let mut requests = Requests::default();
+        lines.lines().for_each(|line| requests.hear(line, Duration::ZERO));
+        requests.has_seen_damage()
+    }
+
     #[test]
     fn only_missing_or_wrong_data_counts_as_damage() {
+        for answer in [
+            "storage: object doesn't exist",
+            "GET https://account.example/data/4f\n-----\nRESPONSE 404\nERROR CODE: BlobNotFound",
+            "b2_download_file_by_name: 404: ",
+            "restic-file-too-short",
+        ] {
+            assert!(tells_of_damage(&format!("Load(<data/4f1c9a2e00>, 512, 0) failed: {answer}")), "{answer}");
+            assert!(!tells_of_damage(&format!("{RETRY}\nLoad(<lock/4f1c9a2e00>, 0, 0) failed: {answer}")), "{answer}");
+        }
         assert!(tells_of_damage("Load(<data/4f1c9a2e00>, 512, 0) failed: The specified key does not exist."));
         assert!(tells_of_damage(
             "Fatal: cannot dump file: decrypting blob <data/0a1b> from 4f1c failed: ciphertext verification failed"

@@ -96,6 +96,17 @@ impl Rights {
         Self::of_backup(original).with_replay(original.namespace, &rescue::pod_name(original.set))
     }
 
+    /// Adds what it takes to store the newest log of another StatefulSet, whose archive is restored.
+    #[must_use]
+    pub fn with_newest_log_of(mut self, source: Original<'_>) -> Self {
+        for (namespace, rules) in Self::of_newest_log(source).0 {
+            let own = self.0.entry(namespace).or_default();
+            let missing: Vec<PolicyRule> = rules.into_iter().filter(|rule| !own.contains(rule)).collect();
+            own.extend(missing);
+        }
+        self
+    }
+
     /// What a restore to a moment takes: into the pod `beside` with a PVC of this `class`, or else onto the volume of the first pod. It stores the newest log
     /// first, as a backup does.
     #[must_use]

@@ -5,6 +5,7 @@ use std::time::Duration;
 use jiff::{SignedDuration, Timestamp};
 
 use crate::ledger::{Ledger, Record, State, TaskRun, Verdict, Window};
+use crate::policy::Policy;
 use crate::stored_sentences::backups::tell_of_same_failure;
 use crate::version;
 
@@ -62,6 +63,18 @@ impl Ledger {
         if let Some(window) = window {
             self.state.restorable = window;
         }
+    }
+}
+
+impl Policy {
+    /// Says so if the built-in task `dump` has a schedule. A stored policy with that mistake stays in force, so it is no error of the parser.
+    pub(crate) fn discarded_dump(&self) -> Option<String> {
+        self.tasks.get(super::DUMP).filter(|task| task.schedule.is_some() && task.hook.is_built_in_backup_task())?;
+        Some(format!(
+            "tasks.dump of policy {} has a schedule, but its output would be stored nowhere. Remove `schedule`, and run `guardian backup \
+             schedule` for backups in a repository",
+            self.name
+        ))
     }
 }
 

@@ -18,6 +18,7 @@ pub(crate) fn changed(policy: &Policy, subject: Subject) -> Vec<Finding> {
         let message = format!("policy {} runs its own command in place of {script} of {}", policy.name, origin.engine);
         Finding::new(ENGINE_CHANGED, subject, &[], message)
     });
+    let replaced = replaced.chain(policy.discarded_dump().map(|message| Finding::new(ENGINE_CANNOT_WORK, subject, &[], message)));
     let outdated = policy.outdated().map(|outdated| Finding::new(ENGINE_UNSAFE, subject, &[], outdated.to_string()));
     replaced.chain(outdated).collect()
 }
@@ -208,7 +209,8 @@ fn redis_password(set: &Guarded<'_>, server: &Server<'_>) -> Option<Lack> {
 }
 
 fn mysql_login(server: &Server<'_>) -> Option<Lack> {
-    let what = "has a random password for root and no other user, so the hooks cannot log in: set MYSQL_ROOT_PASSWORD to that password";
+    let what =
+        "has a random password for root and no other user, so the hooks cannot log in: set MYSQL_ROOT_PASSWORD to that password";
     has_only_unknown_root(&server.settings).then(|| Lack { what: what.to_owned(), is_certain: false })
 }
 

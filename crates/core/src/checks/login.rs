@@ -28,14 +28,16 @@ fn mounts_another_secret(set: &StatefulSet, container: &Container, settings: &Se
 
 /// Whether the image of MySQL or MariaDB makes up the password of root, and no variable has another login.
 pub(super) fn has_only_unknown_root(settings: &Settings) -> bool {
-    let (random, others): (Vec<_>, Vec<_>) = settings.variables().iter().partition(|(name, _)| name.ends_with("_RANDOM_ROOT_PASSWORD"));
+    let (random, others): (Vec<_>, Vec<_>) =
+        settings.variables().iter().partition(|(name, _)| name.ends_with("_RANDOM_ROOT_PASSWORD"));
     let is_password = |name: &str| ["PASSWORD", "PASSWORD_FILE", "_PWD"].iter().any(|end| name.ends_with(end));
-    settings.is_complete() && random.iter().any(|(_, value)| !value.is_empty()) && !others.iter().any(|(name, _)| is_password(name))
+    settings.is_complete()
+        && random.iter().any(|(_, value)| !value.is_empty())
+        && !others.iter().any(|(name, _)| is_password(name))
 }
 
 #[cfg(test)]
 mod tests {
-    use guardian_objects::Object;
     use serde_json::json;
 
     use super::*;
@@ -49,7 +51,8 @@ mod tests {
             (&[], false),
         ] {
             let env: Vec<_> = names.iter().map(|name| json!({"name": name, "value": "yes"})).collect();
-            let settings = Settings::of(&Object::default(), &Container::from_json(json!({"env": env})), &[]);
+            let set = StatefulSet::from_json(json!({"spec": {"template": {"spec": {"containers": [{"env": env}]}}}}));
+            let settings = Settings::of(&set, &set.pod_spec().containers()[0], &[]);
             assert_eq!(has_only_unknown_root(&settings), is_reported, "{names:?}");
         }
     }

@@ -102,6 +102,12 @@ impl HiddenPod {
         format!("{MOUNTS}/0/{FOLDER}/{id}")
     }
 
+    /// The path of the first volume, with the present files.
+    #[must_use]
+    pub fn first_volume() -> String {
+        format!("{MOUNTS}/0")
+    }
+
     /// The path of a migration's dump.
     pub fn dump_file(exchange: &Exchange) -> String {
         let folder = if exchange.dump_claim.is_some() { DUMP_MOUNT.to_owned() } else { Self::folder(&exchange.id) };

@@ -59,6 +59,9 @@ pub struct Content {
     /// The newest backup that was not suspect when it was stored.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_good: Option<GoodBackup>,
+    /// The newest snapshot that has succeeded while the data was not in doubt. Its name is the ID.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_snapshot: Option<GoodBackup>,
     /// The newest times to which the archive restores other data than the database has now.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub earlier_window: Option<Window>,

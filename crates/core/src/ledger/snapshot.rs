@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::{Rest, State};
+use super::{GoodBackup, Rest, State};
 use crate::reason;
 
 /// The series of the snapshots before updates. No task can have this name, because it has a dot.
@@ -84,6 +84,9 @@ impl State {
         }
         if snapshot.revision.is_some() && snapshot.is_complete() {
             self.snapshotted_for.clone_from(&snapshot.revision);
+        }
+        if snapshot.is_complete() && !self.doubts_data() {
+            self.content.last_snapshot = Some(GoodBackup { id: snapshot.name.clone(), time: snapshot.asked });
         }
         self.snapshot = Some(snapshot.clone());
     }

@@ -17,9 +17,15 @@ const FILLS: &str = "Writes fail when the volume is full.";
 const STALE: &str = "Clients of this replica read old data.";
 const LOCKED_OUT: &str = "Clients that use this password cannot log in.";
 
-const RULES: [Rule; 28] = [
+const RULES: [Rule; 29] = [
     rule("archive-fails", Warning, "`archive_command` fails or hangs, so the server keeps all WAL.", FILLS),
     rule("binary-logs-fill-volume", Warning, "Binary logs fill more than a quarter of the volume.", FILLS),
+    rule(
+        "checksum-failed",
+        Critical,
+        "A page of the data has failed its checksum.",
+        "Queries and backups that read this page fail.",
+    ),
     rule(
         "collation-changed",
         Critical,

@@ -47,7 +47,11 @@ pub(super) async fn restore_first_volume(ns: &Namespace, engine: &Engine) -> Out
 pub(super) async fn start_copy(ns: &Namespace, engine: &Engine) -> Outcome {
     let (at, before) = (ns.name.as_str(), ns.acknowledged(Namespace::CLIENTS).await?);
     let from = take_snapshot(ns, engine.set).await?;
-    let manifests = guardian(&["restore", "snapshot", "-n", at, engine.set, "--from", &from, "--to", "copy", "--skip-isolation-test"]).await?.ok()?.stdout;
+    let manifests =
+        guardian(&["restore", "snapshot", "-n", at, engine.set, "--from", &from, "--to", "copy", "--skip-isolation-test"])
+            .await?
+            .ok()?
+            .stdout;
     let until_now = ns.acknowledged(Namespace::CLIENTS).await?;
     ns.kubectl.with_input(&["apply", "-f", "-"], &manifests).await?.ok()?;
     if engine.needs_adoption {

@@ -203,6 +203,10 @@ dump() {
   omissions=$(query "$SERVER_OMISSIONS")
   warn_each "$omissions"
   list_databases
+  # A migration keeps the old files, and its pause should be short.
+  if [ "${GUARDIAN_MIGRATION:-}" != true ]; then
+    for id in $ids; do require_all_rows "$id"; done
+  fi
 
   echo "$HEADER postgresql $key"
   query "select '-- database ' || translate(quote_ident(datname), E'\\n\\r', '  ') $DATABASES and datname not in ('postgres', 'template1')

@@ -104,7 +104,12 @@ impl Server for InPod<'_> {
 /// The settings of each pod, or why they are unknown.
 async fn servers(runner: &Runner) -> Result<Vec<(InPod<'_>, Result<keep::Server, Failure>)>, Failure> {
     postgres::require_postgres(&runner.policy)?;
-    let describe = async |pod: InPod<'_>| Ok(keep::Server::read(&pod.ask(Step::new("describe")).await?)?);
+    let view = runner.set.observe().await?;
+    let describe = async |pod: InPod<'_>| {
+        let disks = view.observed().disks.iter().filter(|disk| disk.ordinal == pod.ordinal);
+        let largest = disks.map(|disk| disk.capacity.unwrap_or(disk.request)).max();
+        Ok(keep::Server::read(&pod.ask(Step::new("describe")).await?)?.within_claim(largest))
+    };
     let pods = runner.set.object.ordinals().map(|ordinal| InPod { runner, ordinal });
     Ok(futures::future::join_all(pods.map(async |pod| (pod, describe(pod).await))).await)
 }
@@ -115,7 +120,7 @@ pub(crate) async fn check(runner: &Runner) -> Result<(), Failure> {
         let (server, pod) = (server?, names::pod(runner.set.name(), ordinal));
         let kept = server.check().map_err(|why| format!("pod {pod}: {why}"))?;
         match server.change() {
-            Some(_) => say!("Note: the first run sets wal_keep_size in {pod} to {kept} MB, which is {SHARE} % of its free disk"),
+            Some(_) => say!("Note: the first run sets wal_keep_size in {pod} to {kept} MB, which is {SHARE} % of its free space"),
             None => say!("Note: {pod} keeps {kept} MB of its log"),
         }
     }

@@ -35,8 +35,8 @@ impl Restic {
 
     /// An unread snapshot is in doubt only if a finding is older. So damage that only a ledger knows of is recorded before an upload.
     pub(super) async fn require_finding(&self) -> Result<(), Failure> {
-        let findings = self.snapshots(&[damage::HOST]).await?;
-        if findings.is_empty() { self.record(Finding::FailedCheck).await } else { Ok(()) }
+        let mut findings = self.snapshots(&[damage::HOST]).await?;
+        if damage::mark(&mut findings) { Ok(()) } else { self.record(Finding::FailedCheck).await }
     }
 
     /// Lets a new snapshot count if it can be read.
@@ -65,15 +65,20 @@ impl Restic {
 
     /// Checks that the repository has every file that a backup needs. After damage, it also reads all data, and removes the findings.
     pub(crate) async fn check(&self) -> Result<(), Failure> {
-        let findings = self.snapshots(&[damage::HOST]).await?;
+        let mut findings = self.snapshots(&[damage::HOST]).await?;
         self.check_with(&["check", "--quiet"]).await?;
         if self.knows_damage().await? {
             self.check_with(&["check", "--quiet", "--read-data"]).await?;
         }
-        if findings.is_empty() {
+        if !damage::mark(&mut findings) {
             return Ok(());
         }
-        self.forget(&[damage::HOST], &Vec::from_iter(findings.iter().map(|finding| finding.id.as_str()))).await
+        let ids = Vec::from_iter(findings.iter().map(|finding| finding.id.as_str()));
+        if let Err(error) = self.forget(&[damage::HOST], &ids).await {
+            say!("Note: the findings about the damage stay in the repository, and are marked as repaired: {error}");
+            self.record(Finding::repair_of(&findings)).await?;
+        }
+        Ok(())
     }
 
     /// The first try takes no lock, so it holds up nobody and waits for nobody. A prune at the same time can make it fail, so only

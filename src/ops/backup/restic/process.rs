@@ -7,7 +7,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use guardian_core::backup::damage;
-use guardian_core::backup::repository::{Omission, Requests, tells_of_damage};
+use guardian_core::backup::repository::{Omission, Requests};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tokio::io::{self, AsyncBufReadExt as _, AsyncWrite, BufReader, Split};
@@ -95,7 +95,7 @@ pub(super) async fn run(
     }
     command.args(arguments);
     let ended = if stop.is_cancelled() { Err(Problem::Stopped) } else { supervise(command, output, stop, &log).await };
-    let Log { messages, requests, has_seen_damage } = log.into_inner();
+    let Log { messages, requests } = log.into_inner();
     let omissions =
         messages.lines().iter().filter(|_| arguments.first() == Some(&"snapshots")).filter_map(|line| Omission::of(line));
     let problem = match ended.and(omissions.max().map_or(Ok(()), |omission| Err(Problem::Omitted(omission)))) {
@@ -103,7 +103,7 @@ pub(super) async fn run(
             messages.lines().iter().filter(|line| !is_retry(line)).for_each(|line| say!("restic: {line}"));
             return Ok(());
         }
-        Err(Problem::Other(_)) if has_seen_damage => Problem::Damaged,
+        Err(Problem::Other(_)) if requests.has_seen_damage() => Problem::Damaged,
         Err(Problem::Other(_)) if requests.has_failed_to_lock() => Problem::ReadOnly,
         Err(problem) => problem,
     };
@@ -167,7 +167,6 @@ fn interrupt(child: &Child) {
 struct Log {
     messages: Excerpt,
     requests: Requests,
-    has_seen_damage: bool,
 }
 
 fn is_retry(line: &str) -> bool {
@@ -185,7 +184,6 @@ async fn listen(lines: &mut Split<BufReader<ChildStderr>>, began: Instant, log: 
             say!("restic: {line}");
         }
         let mut log = log.borrow_mut();
-        log.has_seen_damage |= tells_of_damage(&line);
         log.requests.hear(&line, began.elapsed());
         log.messages.push(line.trim());
     }

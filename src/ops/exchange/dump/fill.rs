@@ -54,6 +54,7 @@ impl Filling for Loading {
         filled.add_reported_folders(server, &hidden.inventory(false).await?.survey.folders)?;
         load(&hidden, chosen).await?;
         let restored = check(&hidden, &chosen.inventory).await?;
+        carry_settings(&hidden).await?;
         hidden.shut_down(&restored).await?;
         filled.note_identity(SideName::New, &restored);
         Ok(filled)
@@ -124,6 +125,15 @@ async fn load(hidden: &HiddenServer<'_>, chosen: &Chosen) -> Result<(), Failure>
             Ok(())
         })
         .await
+}
+
+/// A dump has no configuration files. Without those of the old data, the server would admit clients that it has rejected before.
+async fn carry_settings(hidden: &HiddenServer<'_>) -> Result<(), Failure> {
+    let driver = hidden.worker.driver;
+    let new_files = format!("{}/new", HiddenPod::folder(&driver.exchange.id));
+    let differences = hidden.database.carry_settings(hidden.worker.name(), HiddenPod::first_volume(), new_files).await?;
+    differences.lines().for_each(|sentence| driver.tell(&format!("Warning: {}", printable(sentence))));
+    Ok(())
 }
 
 /// Runs `verify`, and compares the new data with the backup's inventory. Returns the inventory of the new data.

@@ -51,6 +51,13 @@ impl Server {
         })
     }
 
+    /// Limits the space to a PVC of so many bytes, which may be a folder on a much larger disk. The least that is needed stays possible.
+    #[must_use]
+    pub fn within_claim(self, bytes: Option<u64>) -> Self {
+        let most = bytes.map_or(u64::MAX, |bytes| (bytes >> 20).max(self.least * 100 / SHARE));
+        Self { space: self.space.min(most), ..self }
+    }
+
     /// Whether the guardian has set the present value.
     #[must_use]
     pub fn is_set_by_guardian(&self) -> bool {
@@ -140,6 +147,12 @@ mod tests {
         assert_eq!(server_with("owners 2000", 1601, "alter system", 7900).change(), Some(2001));
         assert_eq!(server_with("owners 256", 256, "configuration file", 0).change(), None);
         assert_eq!(server_with("lowered on", 801, "alter system", 3900).change(), Some(801));
+    }
+
+    #[test]
+    fn a_folder_on_a_large_disk_counts_with_the_size_of_its_claim() {
+        let kept = |claim_gib: u64| server(11_457, "alter system", 57_000).within_claim(Some(claim_gib << 30)).check();
+        assert_eq!([1, 5, 100].map(kept), [Ok(257), Ok(1025), Ok(11_457)]);
     }
 
     #[test]

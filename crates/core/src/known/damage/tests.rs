@@ -18,9 +18,15 @@ fn with_crashing_pod(from: &str, is_first_up: bool) -> SetSummary {
         "apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "db", "uid": "s"},
         "spec": {"replicas": 2, "template": {"metadata": {}, "spec": {"containers": [{"name": "server", "image": "own"}]}}},
     }));
-    let crash =
-        Crash { container: "server".to_owned(), is_previous: true, at: Timestamp::UNIX_EPOCH, is_oom_kill: false, earlier_restarts: 3 };
-    let first = PodSummary { name: "db-0".to_owned(), ready: is_first_up, role: Some("leader".to_owned()), ..PodSummary::default() };
+    let crash = Crash {
+        container: "server".to_owned(),
+        is_previous: true,
+        at: Timestamp::UNIX_EPOCH,
+        is_oom_kill: false,
+        earlier_restarts: 3,
+    };
+    let first =
+        PodSummary { name: "db-0".to_owned(), ready: is_first_up, role: Some("leader".to_owned()), ..PodSummary::default() };
     let second = PodSummary {
         name: "db-1".to_owned(),
         restarts: 3,
@@ -41,7 +47,9 @@ fn problem(set: &SetSummary) -> String {
 
 #[test]
 fn a_member_that_has_to_be_registered_is_not_sent_to_a_new_volume() {
-    for (from, remedy) in [("etcd-basic", "etcdctl member remove"), ("openbao-basic", "remove-peer"), ("zookeeper-basic", "volume replace")] {
+    for (from, remedy) in
+        [("etcd-basic", "etcdctl member remove"), ("openbao-basic", "remove-peer"), ("zookeeper-basic", "volume replace")]
+    {
         let note = with_crashing_pod(from, true).note_about_damage().unwrap();
         assert!(note.contains(remedy) && note.contains("volume replace") == (from == "zookeeper-basic"), "{note}");
     }

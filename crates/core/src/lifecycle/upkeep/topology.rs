@@ -38,7 +38,8 @@ fn last_member(view: &View<'_>) -> Option<u32> {
     view.policy.filter(|policy| policy.may_need_majority() && policy.hooks.leave.is_none())?;
     let observed = view.observed;
     let known = view.ledger.data.topology.last_member.filter(|_| observed.set.hold.is_none());
-    let is_leaving = |ordinal: &u32| !observed.set.ordinals.contains(ordinal) || observed.pods.get(ordinal).is_none_or(|pod| pod.terminating);
+    let is_leaving =
+        |ordinal: &u32| !observed.set.ordinals.contains(ordinal) || observed.pods.get(ordinal).is_none_or(Pod::terminating);
     let works = |pod: &Pod| pod.ready && pod.role.as_deref().is_none_or(votes);
     known.filter(is_leaving).or_else(|| observed.staying().filter(|(_, pod)| works(pod)).map(|(ordinal, _)| ordinal).max())
 }

@@ -34,8 +34,12 @@ fn remove_defaults(policy: &mut Value, engine: &Engine) {
 #[test]
 fn each_example_gives_the_whole_policy() {
     for engine in Engine::all() {
-        let example = example_of(engine);
+        let mut example = example_of(engine);
         assert!(example[POLICY_KEY].contains(&format!("from: {}\n", engine.name)), "examples/{}", engine.name);
+        for part in &engine.card.can_lose_writes {
+            let (kept, rest) = example[POLICY_KEY].split_once(&format!("without: [{part}]")).expect("the example leaves it out");
+            example.insert(POLICY_KEY.to_owned(), format!("{kept}{rest}"));
+        }
         let comparable = |mut data: Data| {
             let mut policy: Value = serde_saphyr::from_str(&data.remove(POLICY_KEY).unwrap()).unwrap();
             remove_defaults(&mut policy, engine);

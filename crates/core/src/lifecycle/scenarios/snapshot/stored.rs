@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use jiff::{SignedDuration, Timestamp};
 
-use crate::ledger::{Ledger, Record, Snapshot, Verdict};
+use crate::ledger::{Ledger, Record, Snapshot, State, Verdict};
 use crate::policy::Policy;
 
 /// How long a VolumeSnapshot may report an error. The snapshot controller retries, and many errors pass.
@@ -65,14 +65,15 @@ pub fn ended(snapshot: &Snapshot, stored: &[Stored], now: Timestamp) -> Option<S
 }
 
 /// The VolumeSnapshots to delete now that `latest` has ended: those of its series that are older than the good snapshots which the policy
-/// keeps. A snapshot is good if it has succeeded, and all of its VolumeSnapshots are still ready to use.
+/// keeps. A snapshot is good if it has succeeded, and all of its VolumeSnapshots are still ready to use. While the data is in
+/// doubt, the newer snapshots may lack it, so none is deleted.
 #[must_use]
-pub fn expired<'s>(policy: &Policy, latest: &Snapshot, stored: &'s [Stored]) -> Vec<&'s Stored> {
+pub fn expired<'s>(policy: &Policy, state: &State, latest: &Snapshot, stored: &'s [Stored]) -> Vec<&'s Stored> {
     let keep = match &latest.task {
         Some(task) => policy.tasks.get(task).and_then(|task| task.keep),
         None => latest.revision.as_ref().and(policy.update.as_ref()).and_then(|update| update.keep),
     };
-    let Some(keep) = keep.filter(|_| latest.is_complete()) else { return Vec::new() };
+    let Some(keep) = keep.filter(|_| latest.is_complete() && !state.doubts_data()) else { return Vec::new() };
     // The names of snapshots are times, so they sort by age.
     let mut earlier: BTreeMap<&str, Vec<&Stored>> = BTreeMap::new();
     for found in stored.iter().filter(|found| found.series.as_deref() == latest.series() && found.snapshot < latest.name) {
@@ -101,4 +102,38 @@ pub fn record(ledger: &mut Ledger, snapshot: &Snapshot, pruning: Option<&str>, n
     ledger.state.snapshot(snapshot, now);
     ledger.record(&record);
     record
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ledger::{DataLoss, Load, Suspicion, VolumeSnapshot};
+    use crate::lifecycle::tests::example::policy_of;
+
+    fn taken(name: &str) -> Snapshot {
+        let cuts = vec![VolumeSnapshot { at: Some(Timestamp::UNIX_EPOCH), ..VolumeSnapshot::default() }];
+        Snapshot { name: name.to_owned(), task: Some("backup".to_owned()), cuts, ..Snapshot::default() }
+    }
+
+    #[test]
+    fn no_snapshot_expires_while_the_data_is_in_doubt() {
+        let policy = policy_of("tasks: {backup: {snapshot: true, schedule: '0 3 * * *', keep: 1}}");
+        let stored = [Stored { snapshot: "1".to_owned(), series: Some("backup".to_owned()), ..Stored::default() }];
+        let [sound, mut lost, mut suspect, mut half_loaded] = [(); 4].map(|()| State::default());
+        lost.data.loss = Some(DataLoss::default());
+        suspect.content.suspicion = Some(Suspicion::default());
+        half_loaded.content.incomplete = Some(Load::default());
+        let deleted = [sound, lost, suspect, half_loaded].map(|state| expired(&policy, &state, &taken("2"), &stored).len());
+        assert_eq!(deleted, [1, 0, 0, 0]);
+    }
+
+    #[test]
+    fn the_advice_names_the_last_snapshot_from_before_the_loss() {
+        let mut state = State::default();
+        state.snapshot(&taken("before"), Timestamp::UNIX_EPOCH);
+        state.data.loss = Some(DataLoss::default());
+        state.snapshot(&taken("after"), Timestamp::UNIX_EPOCH);
+        let advice = state.advice_for_lost_data("shop", "db").unwrap();
+        assert!(advice.contains("restore snapshot -n shop db --from before") && !advice.contains("no backup"), "{advice}");
+    }
 }
