@@ -118,6 +118,13 @@ check_released_dump_after_init_script() {
   can_log_in standalone shop app:new-secret
 }
 
+check_busy_standalone() {
+  task standalone dump > /dev/null
+  if grep inconsistent task.stderr; then die 'the dump of an idle server is called inconsistent'; fi
+  task standalone dump | pausing 1000 js standalone 'await shop.collection("late").insertOne({})' > /dev/null
+  has_warned 'may be inconsistent'
+}
+
 check_limited_login() {
   printf '%s\n' MONGO_INITDB_ROOT_USERNAME=analyst MONGO_INITDB_ROOT_PASSWORD=counts >> standalone.env
   fails_with 'list of databases.*lacks the role root' task standalone dump
@@ -216,6 +223,7 @@ more_checks() {
   check_replacing
   check_failed_load
   check_released_dump_after_init_script
+  check_busy_standalone
   check_limited_login
   check_expired_documents
   check_busy_secondary

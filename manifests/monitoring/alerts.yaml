@@ -300,7 +300,7 @@ groups:
       runbook: docs/runbook.md#guardiandatabasecertificateexpires
       runbook_url: '{{ with "" }}{{ . }}#guardiandatabasecertificateexpires{{ end }}'
   - alert: GuardianRepositoryFails
-    expr: max by (namespace, set, problem) (guardian_backup_problem{problem=~"RetentionFailed|CheckFailed|BaseBackupFailed|RepositoryDamaged"}) > 0
+    expr: max by (namespace, set, problem) (guardian_backup_problem{problem=~"RetentionFailed|CheckFailed|BaseBackupFailed|RepositoryDamaged|BackupIncomplete"}) > 0
     for: 15m
     labels:
       severity: warning

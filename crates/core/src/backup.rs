@@ -25,6 +25,7 @@ pub mod inventory;
 pub mod jobs;
 pub mod loading;
 pub mod loss;
+mod omissions;
 pub mod postgres;
 pub mod repository;
 pub mod rescheduling;

@@ -327,6 +327,16 @@ finds_zeroed_pages_and_takes_no_deletion_for_them() {
   sql restored -d shop -c 'drop table "lost rows"'
 }
 
+ends_a_dump_that_blocks_the_application() {
+  sql restored -d shop -c "create table blocked as select repeat(md5(n::text), 30) as note from generate_series(1, 5000) n"
+  alter_during_dump() {
+    task_with DUMP_MAY_BLOCK=1s restored dump |
+      { grep -aqm 1 '^COPY .*blocked' && sql restored -d shop -c "set lock_timeout = '1 min'" -c 'alter table blocked add extra int' && cat > /dev/null; }
+  }
+  fails_with 'alter table has waited 1s for its lock on the table .*blocked.*DUMP_MAY_BLOCK' alter_during_dump
+  sql restored -d shop -c 'select count(extra) from blocked' -c 'drop table blocked' > /dev/null
+}
+
 finds_damage() {
   local file
   file=$(sql restored -d shop -c "select pg_relation_filepath('orders')")
@@ -349,7 +359,7 @@ more_checks() {
   run_checks keeps_new_passwords describes_itself replaces_while_in_use refuses_what_is_not_empty keeps_a_late_write restores_one_database \
     leaves_no_process_behind_if_one_is_slow \
     leaves_a_usable_server_after_a_failure recovers_from_a_killed_load loads_with_another_superuser works_with_the_released_script \
-    names_what_it_leaves_out dumps_in_a_standby finds_zeroed_pages_and_takes_no_deletion_for_them finds_damage \
+    names_what_it_leaves_out dumps_in_a_standby finds_zeroed_pages_and_takes_no_deletion_for_them ends_a_dump_that_blocks_the_application finds_damage \
     tells_each_change_by_its_digest describes_its_server quotes_every_name loads_with_an_older_psql keeps_the_data_if_another_version_fails \
     shares_tables_among_sessions refuses_a_dump_that_lacks_a_database declines_in_a_temporary_server
 }

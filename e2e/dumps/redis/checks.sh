@@ -296,10 +296,11 @@ check_replica_that_is_behind() {
 
 check_dump_of_replica() {
   replicate replica original old-secret
-  cli original acl setuser reporting on '>old-secret' +get '~*' > /dev/null
+  cli original acl setuser reporting on '>old-secret' +get '~*' '(+set ~own:*)' > /dev/null
   task replica dump > of-replica
-  has_said '^Warning: The dump does not have the ACL user reporting\.'
   replacing restored load < of-replica
+  has_said 'only until the server restarts.*reporting'
+  [ "$(cli restored acl getuser reporting)" = "$(cli original acl getuser reporting)" ] || die 'the ACL user should be restored'
   is_restored restored
   check_replica_that_is_behind
   stop_pod original

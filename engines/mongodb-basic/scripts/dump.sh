@@ -5,6 +5,10 @@ OMISSIONS='
 . ./omissions.js
 '
 
+WRITE_COUNT='
+. ./write-count.js
+'
+
 . ../../shared/catch-up.sh
 
 has_applied() { require_hello && (($(last_write) >= newest)); }
@@ -39,6 +43,17 @@ write_archive() {
   esac
 }
 
+# Without an oplog, each collection is read at another moment.
+dump_standalone() {
+  local before after
+  before=$(run_program "$WRITE_COUNT" 2> /dev/null) || before=unknown
+  echo "$HEADER mongodb"
+  write_archive
+  after=$(run_program "$WRITE_COUNT" 2> /dev/null) || after=''
+  [ "$before" = "$after" ] ||
+    warn "The dump may be inconsistent, because this server has no oplog, and was written to meanwhile. Make it a replica set of one member."
+}
+
 dump() {
   require_tool mongodump
   require_tool mongosh
@@ -47,8 +62,7 @@ dump() {
   is_standalone || is_taken_as_it_is || require_good_source
   inspect_source
   if is_standalone; then
-    echo "$HEADER mongodb"
-    write_archive
+    dump_standalone
   else
     echo "$HEADER mongodb oplog"
     write_archive --oplog --readPreference=secondaryPreferred

@@ -13,6 +13,8 @@ set -eu
 
 . ./backup/contents.sh
 
+. ./backup/blocking.sh
+
 . ./backup/lost-rows.sh
 
 . ./backup/dump.sh

@@ -7,6 +7,8 @@ set -eu
 
 . ./contents.sh
 
+. ./users.sh
+
 . ./dump.sh
 
 require_supported_server

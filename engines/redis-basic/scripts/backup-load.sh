@@ -7,6 +7,8 @@ set -eu
 
 . ./contents.sh
 
+. ./users.sh
+
 . ./load.sh
 
 require_supported_server

@@ -1,22 +1,6 @@
 # shellcheck shell=sh disable=SC2154 # The files of a backup task share their variables.
 # The task dump. The server sends an RDB file as it does to a new replica.
 
-# The user of the hooks belongs to the installation, and so does the default user.
-own_user() { case $REDIS_CLI in *" --user "*) echo "${REDIS_CLI##* --user }";; *) echo default;; esac; }
-
-# ACL SETUSER is not replicated, so a replica also asks its primary.
-warn_of_users() {
-  users=$(optional cli acl users 2> /dev/null) || warn "The dump has no ACL users, and the user $(own_user) may not list them."
-  if [ "$(field role "$info")" = slave ]; then
-    # shellcheck disable=SC2086 # REDIS_CLI has options.
-    users=$users$NEWLINE$(timeout 3 $REDIS_CLI -e -h "$(field master_host "$info")" -p "$(field master_port "$info")" acl users 2> /dev/null) || true
-  fi
-  printf '%s\n' "$users" | sort -u | while read -r user; do
-    case $user in "" | default | "$(own_user)") continue;; esac
-    warn "The dump does not have the ACL user $user. A restored server has it only if its configuration creates it."
-  done
-}
-
 # `valkey-cli --rdb` names no version, and so gets the format of Valkey 8, which cannot hold hash fields that expire.
 needs_newest_format() {
   [ "$product" = Valkey ] && cli info keyspace commandstats | grep -Eq 'keys_with_volatile_items=[1-9]|^cmdstat_h(p?expire(at)?|[gs]etex):calls=[1-9]'
@@ -106,7 +90,7 @@ require_current_data() {
 dump() {
   is_taken_as_it_is || require_current_data
   may_replace || require_no_failed_load
-  warn_of_users
+  find_users
   trap 'exit 143' TERM
   if needs_newest_format; then
     if can_connect_directly; then dump_as_replica; else dump_from_file; fi
@@ -117,4 +101,5 @@ dump() {
       *) fail "$product has not sent a complete dump: ${messages##*"$NEWLINE"}";;
     esac
   fi
+  print_users
 }

@@ -240,11 +240,13 @@ load() {
   create_work_folder
   cat > "$work/dump.rdb" || give_up "it does not fit into $DATA_FOLDER"
   case $(head -c 5 "$work/dump.rdb" | tr -d '\0') in REDIS | VALKE) ;; *) give_up "standard input is not an RDB file";; esac
+  read_users "$work/dump.rdb"
   make_room_for_converter
   convert_dump
   begin_changes
   load_functions
   load_indexes
   load_keys
+  create_users
   finish_load
 }

@@ -58,10 +58,11 @@ pub(crate) async fn create(set: &Set, settings: &Settings, cluster: Option<&str>
         if !runner.policy.tasks.contains_key(INVENTORY) {
             inventory = inventory.only_warnings();
         }
+        let omissions = inventory.warnings.clone();
         inventory.warnings.extend(pod.map(|pod| format!("The dump may lack data, because --pod has taken {pod} as it was.")));
         let backups = restic.list(&hosts).await?;
         let backup = find(&backups, &id)?;
-        let state = review(&runner, &restic, (backup, &backups), settings).await?;
+        let state = review(&runner, &restic, (backup, &backups), &omissions, settings).await?;
         let advice = state
             .advice_for_suspicion(&set.namespace, set.name())
             .or_else(|| state.advice_for_lost_data(&set.namespace, set.name()));
@@ -94,6 +95,7 @@ async fn review(
     runner: &Runner,
     restic: &Restic,
     (new, all): (&Backup, &[Backup]),
+    omissions: &[String],
     settings: &Settings,
 ) -> Result<State, Failure> {
     let (set, earlier) = (&runner.set, Vec::from_iter(all.iter().filter(|backup| backup.id != new.id).cloned()));
@@ -106,6 +108,7 @@ async fn review(
     };
     let noted = set.note(|ledger| {
         ledger.state.content.review(all, set.uid(), settings.shrink_limit);
+        ledger.state.content.note_omissions(omissions, &runner.policy.accepted_omissions);
         compared.iter().for_each(|(identity, archive)| ledger.state.compare_with_repository(identity, &earlier, archive));
     });
     Ok(noted.await?.state)

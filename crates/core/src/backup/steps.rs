@@ -142,6 +142,7 @@ impl State {
             ("BaseBackupFailed", has_failed(BASE) || has_failed(MERGE)),
             ("CheckFailed", has_failed(CHECK)),
             ("RepositoryDamaged", self.content.damage.is_some()),
+            ("BackupIncomplete", !self.content.omissions.is_empty()),
         ];
         problems.into_iter().filter_map(|(problem, is_there)| is_there.then_some(problem))
     }

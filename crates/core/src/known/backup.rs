@@ -109,6 +109,15 @@ impl SetSummary {
         })
     }
 
+    /// The warnings name tables and users, so the facts leave them out.
+    pub(super) fn incomplete_backup(&self) -> Option<Problem> {
+        let omissions = Some(&self.ledger()?.state.content.omissions).filter(|omissions| !omissions.is_empty())?;
+        let facts = "The newest backup is incomplete";
+        let remedy = "Save what it lacks in another way, and name that in the policy's `acceptedOmissions`. The next backup then ends this problem";
+        let problem = Problem::quoting(Kind::BackupIncomplete, format!("{facts}. {} {remedy}", omissions.join(" ")));
+        Some(problem.with_facts(facts).with_remedy(remedy))
+    }
+
     fn backup_steps(&self) -> impl Iterator<Item = (&String, &TaskRun)> {
         self.ledger().into_iter().flat_map(|ledger| &ledger.state.backups)
     }

@@ -65,6 +65,9 @@ pub struct Content {
     /// The newest times to which the archive restores other data than the database has now.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub earlier_window: Option<Window>,
+    /// The first warnings of the newest backup that its policy has not accepted.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub omissions: Vec<String>,
     /// A load has begun, and has not succeeded.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub incomplete: Option<Load>,

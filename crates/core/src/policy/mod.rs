@@ -160,6 +160,8 @@ pub struct Policy {
     pub members: bool,
     /// Whether the database may lose its data without an alarm.
     pub cache: bool,
+    /// A warning of a backup that has one of these texts is no problem.
+    pub accepted_omissions: Vec<String>,
     /// How pods are updated; `None` for the StatefulSet's own strategy.
     pub update: Option<Update>,
     /// With its own strategy: whether a pod is recreated that does not work and keeps Kubernetes from updating the others.

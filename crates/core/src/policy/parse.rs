@@ -152,6 +152,7 @@ impl Check<'_> {
             traffic: document.traffic.map(|t| self.traffic(t)),
             members: document.members.unwrap_or_default(),
             cache: document.cache.unwrap_or_default(),
+            accepted_omissions: document.accepted_omissions.unwrap_or_default(),
             update: document.update.and_then(|u| self.update(u)),
             unblocks,
             volumes: self.volumes(document.volumes),

@@ -90,6 +90,8 @@ pub(super) struct Document {
     pub(super) members: Option<bool>,
     /// If `true`, the database is a [cache](data.md#caches): nothing is reported or refused because it starts empty
     pub(super) cache: Option<bool>,
+    /// Names of things that a dump may [lack](backups.md#what-a-dump-contains). A warning of a backup that has one of these texts is no problem
+    pub(super) accepted_omissions: Option<Vec<String>>,
     /// How pods are updated. Default: Kubernetes follows the StatefulSet's `updateStrategy`
     pub(super) update: Option<Update>,
     /// [Sizes of the PVCs](volumes.md#grow-a-volume), by their name in `volumeClaimTemplates`

@@ -78,6 +78,8 @@ kinds! {
     TaskInterrupted = "task-interrupted",
     /// The last run of a step of the backups has failed.
     BackupFailed = "backup-failed",
+    /// The newest backup lacks something that the policy has not accepted.
+    BackupIncomplete = "backup-incomplete",
     /// The last success of a step of the backups is too old.
     BackupOverdue = "backup-overdue",
     /// A pod does not start.
@@ -202,7 +204,7 @@ impl Kind {
             Self::CrashedOnFullVolume => "This pod serves no client.",
             Self::NoServerStarts => "The application cannot connect.",
             Self::Failover => "Writes fail until a replica has been promoted.",
-            Self::BackupFailed | Self::BackupOverdue | Self::RepositoryDamaged | Self::CronJobsOutdated => OLD_BACKUP,
+            Self::BackupFailed | Self::BackupIncomplete | Self::BackupOverdue | Self::RepositoryDamaged | Self::CronJobsOutdated => OLD_BACKUP,
             Self::PolicyOutdated => "The database runs, but with faults that the present scripts no longer have.",
             Self::PolicyDeleted => "Writes stop when the present primary restarts.",
             Self::HookHarmful => "The database runs, but the fault can show whenever a pod starts or stops.",

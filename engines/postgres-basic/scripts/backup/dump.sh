@@ -134,7 +134,7 @@ amend_extensions() {
 run_pg_dump() {
   target=$(uri_of "$1") encoding=$(listed "database $1" | cut -d "'" -f 2)
   if has_extension "$1" repmgr; then set -- --exclude-table-data='repmgr.(nodes|events|monitoring_history|voting_term)'; else set --; fi
-  pg_dump --no-password --quote-all-identifiers --no-tablespaces --no-subscriptions --encoding="$encoding" --dbname="$target" "$@"
+  PGAPPNAME=$dump_name pg_dump --no-password --quote-all-identifiers --no-tablespaces --no-subscriptions --encoding="$encoding" --dbname="$target" "$@"
 }
 
 # Earlier policies cannot load a backup whose roles are all quoted. From version 13 to 18, only one name has become illegal for a role.
@@ -147,6 +147,7 @@ dump_roles() {
 # dump_content ID passes the output of pg_dump on, and turns its messages into a failure or into warnings.
 dump_content() {
   amendments=$(query_in "$1" "$EXTENSION_AMENDMENTS")
+  watch_for_waiters "$1"
   {
     messages=$({
       if [ -z "$amendments" ]; then
@@ -156,6 +157,8 @@ dump_content() {
       fi
     } 2>&1 >&3)
   } 3>&1
+  stop_watching
+  [ -z "$waiter" ] || fail_dump "$1" "it was ended, because $(first_line "$waiter"). Schedule the backup for another time, or set DUMP_MAY_BLOCK in tasks.dump.env."
   case $messages in *"$key failed"*)
     messages=$(printf '%s\n' "$messages" | sed -n "/^$key/d; /[Cc]ommand was:/q; /[Qq]uery was:/q; /^pg_dump: error:/,\$p" | sed 's/^pg_dump: [a-z]*: //' | tr '\n' ' ')
     fail_dump "$1" "${messages:-pg_dump was ended, or could not write.}";;
