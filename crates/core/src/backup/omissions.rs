@@ -23,7 +23,8 @@ mod tests {
     fn an_omission_is_a_problem_until_the_policy_names_it_and_never_a_doubt() {
         let warnings = ["The dump lacks the subscription \"orders\".", "The dump lacks the plugin audit."].map(str::to_owned);
         let mut state = State::default();
-        for (accepted, left) in [(["", "other"], 2), (["subscription \"orders\"", ""], 1), (["subscription", "plugin audit"], 0)] {
+        for (accepted, left) in [(["", "other"], 2), (["subscription \"orders\"", ""], 1), (["subscription", "plugin audit"], 0)]
+        {
             state.content.note_omissions(&warnings, &accepted.map(str::to_owned));
             assert_eq!(state.content.omissions.len(), left, "{accepted:?}");
             assert_eq!((state.backup_problems().count(), state.doubts_data()), (left.min(1), false));

@@ -57,8 +57,8 @@ impl EmptyPrimary {
             )
         } else if policy.tasks.contains_key(DUMP) {
             format!(
-                "To keep that data, run `guardian run -n {namespace} {set} dump --pod {replica} > rescued.dump`, and only after it has \
-                 succeeded, `guardian data accept {target}`. When the pod is ready, run `guardian run {target} load < rescued.dump`, and \
+                "To keep that data, run `guardian run -n {namespace} {set} dump --pod {replica} --as-it-is > rescued.dump`, and only after \
+                 it has succeeded, `guardian data accept {target}`. When the pod is ready, run `guardian run {target} load < rescued.dump`, and \
                  accept the data once more"
             )
         } else {

@@ -204,7 +204,11 @@ impl Kind {
             Self::CrashedOnFullVolume => "This pod serves no client.",
             Self::NoServerStarts => "The application cannot connect.",
             Self::Failover => "Writes fail until a replica has been promoted.",
-            Self::BackupFailed | Self::BackupIncomplete | Self::BackupOverdue | Self::RepositoryDamaged | Self::CronJobsOutdated => OLD_BACKUP,
+            Self::BackupFailed
+            | Self::BackupIncomplete
+            | Self::BackupOverdue
+            | Self::RepositoryDamaged
+            | Self::CronJobsOutdated => OLD_BACKUP,
             Self::PolicyOutdated => "The database runs, but with faults that the present scripts no longer have.",
             Self::PolicyDeleted => "Writes stop when the present primary restarts.",
             Self::HookHarmful => "The database runs, but the fault can show whenever a pod starts or stops.",

@@ -67,6 +67,7 @@ tasks:
 traffic: {services: [redis-clients], drain: {script: rejoin.sh}}
 members: true
 cache: false
+acceptedOmissions: [plugin audit]
 update: {strategy: guarded, approval: true, first: "ordinal:0", last: "role:primary", window: "Sat,Sun 22:00-05:00 UTC", snapshot: true, keep: 2}
 drill:
   write: {command: [redis-cli, sadd, drill, "1"], timeout: 2s}
