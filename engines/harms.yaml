@@ -4,7 +4,7 @@ two primaries:
 - {policies: [mysql, redis, redis-sentinel, mongodb], test: two_primaries_are_reported_if_they_have_the_same_clients}
 - {policies: [kafka, nats, openbao, opensearch, zookeeper], test: two_leaders_of_a_database_that_elects_are_reported}
 - {policies: [postgres, etcd], test: a_pod_that_does_not_notice_the_loss_of_its_role_is_named_after_ten_seconds}
-- {policies: [galera], test: a_member_that_is_alone_has_rejoined_only_if_no_other_pod_is_ready}
+- {policies: [galera], test: a_member_rejects_its_clients_only_if_the_other_pods_have_a_cluster_without_it}
 - {policies: [rabbitmq], test: preflight_writes_no_cookie_and_finds_pods_that_are_no_cluster}
 an empty start:
 - {policies: [postgres, mysql, redis, redis-sentinel], test: only_the_primary_waits_and_only_while_it_would_harm_another_member}

@@ -5,6 +5,8 @@ use guardian_script_tests::Script;
 const CLIENT: &str = r#"
     if [ -n "${ERROR:-}" ]; then echo "$ERROR" >&2; exit 1; fi
     case $* in
+      *--protocol=tcp*) printf 'wsrep_cluster_%s\t%s\n' size "${PEERS_SIZE:-1}" status "${PEERS_COMPONENT:-Primary}";;
+      *'set global wsrep_reject_queries'*) ;;
       *'show global status'*)
         printf 'wsrep_%s\t%s\n' cluster_size "${SIZE:-3}" cluster_status "${COMPONENT:-Primary}" ready "${READY:-ON}" \
           local_state_comment "${STATE-Synced}" local_recv_queue 4 local_recv_queue_avg 0.5;;
@@ -45,6 +47,16 @@ fn a_member_without_a_quorum_or_a_login_fails_with_the_reason() {
 fn a_member_that_is_alone_has_rejoined_only_if_no_other_pod_is_ready() {
     rejoin().env("SIZE", "1").run().fails().says("second cluster");
     rejoin().env("SIZE", "1").pods("GUARDIAN_READY_PEERS", &[]).run().succeeds().never_calls("sleep");
+}
+
+#[test]
+fn a_member_rejects_its_clients_only_if_the_other_pods_have_a_cluster_without_it() {
+    let alone = || rejoin().env("SIZE", "1");
+    alone().env("PEERS_SIZE", "2").run().fails().says("now rejects all queries");
+    for peers in [alone(), alone().env("PEERS_SIZE", "2").env("PEERS_COMPONENT", "non-Primary")] {
+        peers.run().fails().says("is the only member");
+    }
+    rejoin().env("PEERS_SIZE", "3").run().succeeds();
 }
 
 #[test]
