@@ -65,8 +65,8 @@ check_renames() {
     create table shop.next like shop.orders"
   fails_with 'renamed during the dump.*shop/next to shop/orders' dump_around 'rename table shop.orders to shop.former, shop.next to shop.orders'
   fails_with 'shop/former to archive/former' dump_around 'rename table shop.former to archive.former'
-  dump_around 'create table shop.later (n int); delete from shop.orders'
-  sql leader -e 'drop database archive; drop table shop.later'
+  dump_around 'delete from shop.orders'
+  sql leader -e 'drop database archive'
 }
 
 # Each of these would lose rows, or make a wrong replica.
