@@ -46,7 +46,8 @@ async fn alone_a_drained_primary_hands_its_role_over_and_comes_back_as_a_replica
         written(ns, "after", "the drain").await?;
         linked(ns, FIRST, &primary).await?;
         for (key, value) in [("greeting", "hello"), ("after", "the drain")] {
-            assert_eq!(redis(ns, FIRST, &["get", key]).await?, value);
+            // The replication is asynchronous.
+            guardian_e2e::eventually(key, async || crate::expect(redis(ns, FIRST, &["get", key]).await? == value, key)).await?;
         }
         let told = guardian(&["history", "-n", &ns.name, SET]).await?.ok()?;
         assert!(told.stdout.contains("switchover"), "{}", told.stdout);

@@ -55,6 +55,9 @@ async fn without_webhook(ns: &Namespace, webhooks: &[Pod]) -> Outcome {
     run(&format!("label namespace {} {}=true", ns.name, names::FAIL_OPEN)).await?.ok()?;
     guardian_e2e::eventually("the label lets it through", async || run(harmful[1]).await?.ok()).await?;
     run(&format!("label namespace {} {}-", ns.name, names::FAIL_OPEN)).await?.ok()?;
+    for claim in ["data-app-0", "data-app-1"] {
+        ns.expect_deletion(claim).await;
+    }
     run(&format!("delete namespace {} --wait=false", ns.name)).await?.ok()?;
     until_gone(&Api::<v1::Namespace>::all(ns.client.clone()), &ns.name).await
 }
