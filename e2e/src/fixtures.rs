@@ -98,9 +98,11 @@ pub fn released_copy(name: &str, set: &str, from: &str) -> Outcome<Value> {
     let released = released.ok_or_else(|| Failure::Unexpected(format!("{from} was not released")))?;
     let mut data = guardian_generator::manifest::data(&released.manifest().map_err(unreadable)?);
     let text = data.remove(names::POLICY_KEY).unwrap_or_default();
-    let is_of_example =
-        |line: &&str| ["selector:", "  matchLabels:", "    app: ", "container: "].iter().any(|beginning| line.starts_with(beginning));
-    let text = Vec::from_iter(text.lines().filter(|line| !is_of_example(line))).join("\n") + &format!("\nstatefulSets: [{set}]\n");
+    let is_of_example = |line: &&str| {
+        ["selector:", "  matchLabels:", "    app: ", "container: "].iter().any(|beginning| line.starts_with(beginning))
+    };
+    let text =
+        Vec::from_iter(text.lines().filter(|line| !is_of_example(line))).join("\n") + &format!("\nstatefulSets: [{set}]\n");
     let scripts: Vec<(&str, &str)> = data.iter().map(|(key, script)| (key.as_str(), script.as_str())).collect();
     Ok(policy(name, &text, &scripts))
 }
