@@ -31,6 +31,7 @@ pub mod repository;
 pub mod rescheduling;
 pub mod retention;
 pub mod rights;
+pub mod stall;
 pub mod steps;
 pub mod stored;
 

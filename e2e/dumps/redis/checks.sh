@@ -299,7 +299,7 @@ check_dump_of_replica() {
   cli original acl setuser reporting on '>old-secret' +get '~*' '(+set ~own:*)' > /dev/null
   task replica dump > of-replica
   replacing restored load < of-replica
-  has_said 'only until the server restarts.*reporting'
+  has_said 'only as long as the server runs.*reporting'
   [ "$(cli restored acl getuser reporting)" = "$(cli original acl getuser reporting)" ] || die 'the ACL user should be restored'
   is_restored restored
   check_replica_that_is_behind

@@ -111,7 +111,8 @@ async fn a_release_that_would_lose_the_data_or_cannot_take_it_fails() -> Outcome
         let report = rehearse(ns, "postgres", OFFICIAL, "", 3).await?;
         assert!(report["obstacles"].to_string().contains("needs the extension rare"), "{report}");
         eventually("the dump has released its locks", async || {
-            let sessions = sql(ns, "select count(*) from pg_stat_activity where application_name = 'stateful-guardian'").await?;
+            let sessions =
+                sql(ns, "select count(*) from pg_stat_activity where application_name like 'stateful-guardian%'").await?;
             if sessions.trim() == "0" { Ok(()) } else { Err(Failure::Unexpected(sessions)) }
         })
         .await?;

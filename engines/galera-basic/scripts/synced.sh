@@ -23,7 +23,7 @@ has_other_cluster() {
 reject_clients_if_second_cluster() {
   has_other_cluster && read_status && is_alone || return 0
   sql 'set global wsrep_reject_queries = ALL'
-  fail "$GUARDIAN_POD has started a second cluster beside that of the other pods, so it now rejects all queries. Make its start script join them, and delete the pod."
+  fail "$GUARDIAN_POD has started a second cluster beside that of the other pods, so it now rejects all queries. A join discards its data, so first find out which side has the right rows. To dump this one, keep clients away, and run SET GLOBAL wsrep_reject_queries = NONE in it. Then make its start script join the others, and delete the pod."
 }
 
 since=''

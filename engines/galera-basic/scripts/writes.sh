@@ -15,6 +15,6 @@ status=$(sql "show global variables where variable_name in ('datadir', 'read_onl
   fail "the server rejects queries: $(last_line "$status")"
 check_free_space "$(field datadir)"
 [ "$(field read_only)" = OFF ] || fail "the member is read-only. Unless that is intended, run SET GLOBAL read_only = OFF in it"
-[ "$(field wsrep_reject_queries)" = NONE ] || fail "the member rejects all queries. Unless that is intended, run SET GLOBAL wsrep_reject_queries = NONE in it"
+[ "$(field wsrep_reject_queries)" = NONE ] || fail "the member rejects all queries. Unless that is intended, or it has started a second cluster, run SET GLOBAL wsrep_reject_queries = NONE in it"
 [ "$(field blocked)" = 0 ] ||
   fail "writes have waited 15 s for a commit or a global lock. Run SHOW PROCESSLIST, and look for a slow member in wsrep_flow_control_paused"

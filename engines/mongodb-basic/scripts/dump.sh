@@ -51,7 +51,7 @@ dump_standalone() {
   write_archive
   after=$(run_program "$WRITE_COUNT" 2> /dev/null) || after=''
   [ "$before" = "$after" ] ||
-    warn "The dump may be inconsistent, because this server has no oplog, and was written to meanwhile. Make it a replica set of one member."
+    warn "The dump may be inconsistent, because this server has no oplog, and was written to meanwhile, or does not tell that. Make it a replica set of one member."
 }
 
 dump() {

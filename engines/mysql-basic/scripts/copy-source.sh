@@ -97,7 +97,8 @@ drop_databases_and_accounts() {
   query "select concat('drop database ', $(identifier schema_name), ';') $DATABASES" | { echo 'set foreign_key_checks = 0;'; cat; } | run_unlogged
   statement="concat('drop user ', $ACCOUNT)"
   if $is_mariadb; then statement="if(is_role = binary 'Y', concat('drop role ', quote(user)), $statement)"; fi
-  query "select concat($statement, ';') $ACCOUNTS and user <> 'PUBLIC' and cast(user as binary) <> $(bytes "$user")" | run_unlogged
+  query "select concat($statement, ';') $ACCOUNTS and user <> 'PUBLIC' and cast(user as binary) <> $(bytes "$user")" |
+    run_unlogged --force > /dev/null 2>&1 || warn "Some accounts of $GUARDIAN_POD could not be dropped, such as mandatory roles, so they keep their privileges."
 }
 
 copy_databases() {
@@ -165,6 +166,8 @@ accounts=$(in_source print_source_accounts)
 drop_databases_and_accounts
 lines "$accounts" | run_unlogged --force > /dev/null 2>&1 || true
 copy_databases
+# The source may have got further accounts before the snapshot.
+accounts=$(in_source print_source_accounts)
 lines "$accounts" | run_unlogged --force > /dev/null 2>&1 || warn "Some privileges of the source were not granted in $GUARDIAN_POD."
 disable_events
 lines "drop table $LOADS;" | run_unlogged

@@ -53,7 +53,7 @@ warn_of_omissions_in_server() {
   warn_lacks 'loadable function' name 'from mysql.func'
   warn_lacks 'foreign server' server_name 'from mysql.servers'
   $is_mysql_8 || return 0
-  warn_lacks component component_urn 'from mysql.component'
+  warn_lacks component component_urn "from mysql.component where component_urn <> 'file://component_percona_telemetry'"
   warn_lacks setting variable_name "from performance_schema.persisted_variables
     where variable_name not regexp '^(group_replication_.*|rpl_semi_sync_.*|server_id|(super_)?read_only)\$'" ', which was made with SET PERSIST'
   warn_lacks 'resource group' resource_group_name "from information_schema.resource_groups where resource_group_name not regexp '^(USR|SYS)_(default|internal)\$'"

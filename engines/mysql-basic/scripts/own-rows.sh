@@ -4,8 +4,8 @@
 . ../../shared/disk.sh
 
 # Only the GTIDs of MySQL prove that a source has all transactions of its replica. A MariaDB that has gone back in time gives the same
-# GTIDs to other transactions.
-has_comparable_gtids() { ! $is_mariadb && [ "$(query 'select @@gtid_mode')" = ON ]; }
+# GTIDs to other transactions, and a server without a binary log gives its own ones none.
+has_comparable_gtids() { ! $is_mariadb && [ "$(query "select @@gtid_mode = 'ON' and @@log_bin")" = 1 ]; }
 
 # Refuses a replica on which somebody has written, as on a former primary.
 require_no_own_transactions() {
@@ -27,9 +27,9 @@ keep_rows_unless_compared() {
   needed_mib=$(query "select ceiling(coalesce(sum(data_length), 0) * 2 / 1048576) $TABLES")
   measure_volume "$directory" && [ "$free_mib" -gt "$needed_mib" ] ||
     fail "It is unknown whether the source has all rows of $GUARDIAN_POD, and a dump of them needs $needed_mib MiB of free space." \
-      "Enlarge the volume. Nothing was changed."
+      "Enlarge the volume. If its rows may go, drop its databases after SET sql_log_bin = 0. Nothing was changed."
   kept=${directory%/}/before-copy-source-$(date +%Y%m%d-%H%M%S).sql
-  (umask 077 && dump_own_databases > "$kept") || { rm -f "$kept"; fail "The rows of $GUARDIAN_POD could not be saved. Nothing was changed."; }
+  (umask 077 && dump_own_databases > "$kept") || { rm -f "$kept"; fail "The rows of $GUARDIAN_POD could not be saved. If they may go, drop its databases after SET sql_log_bin = 0. Nothing was changed."; }
   echo "The earlier rows of $GUARDIAN_POD are in $kept. Delete that file once you know that the source lacks none of them."
 }
 

@@ -10,11 +10,12 @@ print_table_ids() {
 
 # require_same_names IDS_BEFORE
 require_same_names() {
+  [ "${DUMP_ALLOWS_RENAMES:-}" != true ] || return 0
   renamed=$(lines "$1" -- "$(print_table_ids)" | awk -F '\t' '
     $0 == "--" { is_later = 1; next }
     !is_later { before[$1] = $2; next }
     $1 in before && before[$1] != $2 && ++count <= 5 { print before[$1] " to " $2 }' | join_lines)
   [ -n "$renamed" ] || return 0
   renamed="Tables were renamed during the dump, so it may lack rows or tables: $renamed."
-  if is_taken_as_it_is; then warn "$renamed"; else fail "$renamed Repeat the backup, or schedule it for a time without such changes."; fi
+  if is_taken_as_it_is; then warn "$renamed"; else fail "$renamed Repeat the backup, or schedule it for a time without such changes. If those tables do not matter, set DUMP_ALLOWS_RENAMES to true in tasks.dump.env."; fi
 }

@@ -43,8 +43,8 @@ shortages_query() {
     order by age(datfrozenxid) desc, datname limit 1)
   union all (select format('error: A page of the database %s has failed its checksum, and the log of the server names its file. If another member has the data, give this one '
       'new volumes with \`guardian volume replace\`. Otherwise run \`guardian restore dump -n ${GUARDIAN_NAMESPACE:-} ${GUARDIAN_SET:-} --backup latest --set-aside\`. '
-      'After a repair by hand, run \`select pg_stat_reset();\` in that database. [checksum-failed]', to_json(coalesce(datname, 'postgres')))
-    from pg_stat_database d where (to_jsonb(d) ->> 'checksum_failures')::bigint > 0 order by datname limit 1)
+      'After a repair by hand, run \`select pg_stat_reset();\` in that database. [checksum-failed]', to_json(datname))
+    from pg_stat_database d where datname is not null and (to_jsonb(d) ->> 'checksum_failures')::bigint > 0 order by datname limit 1)
   union all select 'warning: This standby is not connected to a primary, so it serves old data. Its log says why. '
       'If the primary has removed the WAL that it needs, give it a new volume with \`guardian volume replace\`. [replica-disconnected]'
     where pg_is_in_recovery() and not exists (select from pg_stat_wal_receiver where coalesce(status, 'streaming') = 'streaming')

@@ -44,6 +44,7 @@ create_users() {
     # shellcheck disable=SC2086 # Each rule is an argument.
     if cli acl setuser "$name" $rules < /dev/null > /dev/null 2>&1; then printf '%s ' "$name"; else warn "The server rejects the rules of the ACL user $name."; fi
   done)
-  [ -z "$created" ] || cli acl save > /dev/null 2>&1 ||
-    warn "These ACL users exist only until the server restarts, because it cannot write an aclfile: ${created% }."
+  [ -n "$created" ] || return 0
+  if cli acl save > /dev/null 2>&1; then lasting='its aclfile does'; else lasting='the server runs, because it cannot write an aclfile'; fi
+  warn "These ACL users were created in $GUARDIAN_POD, reach no replica, and last only as long as $lasting: ${created% }."
 }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use guardian_core::backup::inventory::Inventory;
 use guardian_core::backup::loading::REPLACE_VARIABLE;
+use guardian_core::backup::loss::LACKS_ROWS;
 use guardian_core::backup::postgres::require_postgres;
 use guardian_core::backup::steps::{BACKUP, PROOF};
 use guardian_core::backup::stored::{Backup, Hosts, Note};
@@ -58,18 +59,24 @@ pub(crate) async fn create(set: &Set, settings: &Settings, cluster: Option<&str>
         if !runner.policy.tasks.contains_key(INVENTORY) {
             inventory = inventory.only_warnings();
         }
-        let omissions = inventory.warnings.clone();
+        // A backup of a named pod is a single one, so no later backup might end its problem.
+        let omissions = pod.is_none().then(|| inventory.warnings.clone());
+        let lacks_rows = inventory.warnings.iter().any(|warning| warning.contains(LACKS_ROWS));
         inventory.warnings.extend(pod.map(|pod| format!("The dump may lack data, because --pod has taken {pod} as it was.")));
-        let backups = restic.list(&hosts).await?;
+        let mut backups = restic.list(&hosts).await?;
+        backups.iter_mut().filter(|backup| backup.id.starts_with(&id)).for_each(|new| new.lacks_rows = lacks_rows);
         let backup = find(&backups, &id)?;
-        let state = review(&runner, &restic, (backup, &backups), &omissions, settings).await?;
+        let state = review(&runner, &restic, (backup, &backups), omissions.as_deref(), settings).await?;
         let advice = state
             .advice_for_suspicion(&set.namespace, set.name())
             .or_else(|| state.advice_for_lost_data(&set.namespace, set.name()));
         advice.iter().for_each(|advice| say!("Warning: {advice}"));
-        let described = restic
-            .note(&hosts, backup, Note::Description { is_suspect: state.content.suspicion.is_some() }, &inventory.to_string())
-            .await;
+        let note = if lacks_rows {
+            Note::DescriptionOfLoss
+        } else {
+            Note::Description { is_suspect: state.content.suspicion.is_some() }
+        };
+        let described = restic.note(&hosts, backup, note, &inventory.to_string()).await;
         described.map_err(|error| damage::quoting(&error, format!("{backup} is stored, but its inventory is not: {error}")))?;
         Ok(summary(backup, &inventory))
     });
@@ -95,7 +102,7 @@ async fn review(
     runner: &Runner,
     restic: &Restic,
     (new, all): (&Backup, &[Backup]),
-    omissions: &[String],
+    omissions: Option<&[String]>,
     settings: &Settings,
 ) -> Result<State, Failure> {
     let (set, earlier) = (&runner.set, Vec::from_iter(all.iter().filter(|backup| backup.id != new.id).cloned()));
@@ -108,7 +115,9 @@ async fn review(
     };
     let noted = set.note(|ledger| {
         ledger.state.content.review(all, set.uid(), settings.shrink_limit);
-        ledger.state.content.note_omissions(omissions, &runner.policy.accepted_omissions);
+        if let Some(omissions) = omissions {
+            ledger.state.content.note_omissions(omissions, &runner.policy.accepted_omissions);
+        }
         compared.iter().for_each(|(identity, archive)| ledger.state.compare_with_repository(identity, &earlier, archive));
     });
     Ok(noted.await?.state)

@@ -9,6 +9,7 @@ use std::time::Duration;
 use guardian_cluster::mutex::Mutex;
 use guardian_cluster::runner::Order;
 use guardian_core::backup::loading::REPLACE_VARIABLE;
+use guardian_core::backup::stall::{self, MAY_BLOCK_VARIABLE};
 use guardian_core::ledger::State;
 use guardian_core::lifecycle::command::{Command, DECLINED, Refused};
 use guardian_hook::protocol::{Outcome, RunResult};
@@ -25,9 +26,6 @@ use crate::plumbing::wait::{self, Found};
 
 /// How long a dump waits for a pod that is busy. The limit of the whole backup usually ends the wait sooner.
 const BUSY: Duration = Duration::from_hours(24);
-
-/// A dump holds locks, behind which the application can wait. So it ends if the repository has taken nothing for this long.
-const STALLED: Duration = Duration::from_mins(1);
 
 /// Whether a refusal ends by itself, so that it is worth waiting.
 pub(super) const fn is_passing(refused: &Refused) -> bool {
@@ -57,8 +55,9 @@ pub(super) async fn run(
     let (view, mut order) = claim.await.map_err(of_this_pod)?;
     (order.request.ends_with_client, order.request.receipts) = (true, true);
 
+    let patience = stall::patience(&runner.policy, &command.hook);
     let transcript = Mutex::new(Transcript::default());
-    let streamed = stop.run_until_cancelled(stream(runner, &order, &transcript, sink, STALLED)).await;
+    let streamed = stop.run_until_cancelled(stream(runner, &order, &transcript, sink, patience)).await;
     let outcome = match &streamed {
         Some(Ok((ended, _))) => ended.clone().ok(),
         _ => runner.abandoned(&order).await,
@@ -71,7 +70,11 @@ pub(super) async fn run(
     let (ended, bytes) = match streamed {
         Some(Ok(streamed)) => streamed,
         Some(Err(error)) if error.kind() == io::ErrorKind::TimedOut => {
-            let why = "the repository has taken nothing for a minute, so the dump was ended, and has given up its locks";
+            let why = format!(
+                "the repository has taken nothing for {} s, so the dump was ended, and has given up its locks. If the repository is only slow, \
+                 set {MAY_BLOCK_VARIABLE} in tasks.dump.env to more seconds",
+                patience.as_secs()
+            );
             return Err(NoDump::Final(why.into()));
         }
         _ => return Err(NoDump::Final("the dump was stopped".into())),
@@ -173,7 +176,7 @@ mod tests {
             };
             let dump = vec![0; 4 << 20];
             let written = tokio::select! {
-                written = write_steadily(&mut sink, &dump, STALLED) => written,
+                written = write_steadily(&mut sink, &dump, Duration::from_mins(1)) => written,
                 never = receive => never,
             };
             assert_eq!(written.err().map(|error| error.kind()), expected);

@@ -8,6 +8,9 @@ use crate::ledger::{Content, Fingerprint, GoodBackup, Suspicion};
 /// A backup is suspect if it has less than this percentage of an earlier one's size, unless the user sets another.
 pub const SHRINK_LIMIT: u8 = 50;
 
+/// The words with which the warning of a dump makes its backup suspect.
+pub const LACKS_ROWS: &str = "may lack rows";
+
 /// The first sign of a loss in the backups of an installation, since the last one that was proven or accepted.
 ///
 /// Each backup is compared with the one before it, and its size also with that trusted one, so that a loss in several steps counts.
@@ -23,7 +26,8 @@ pub fn find(backups: &[Backup], installation: &str, accepted: Option<&Fingerprin
     let mut previous = trusted.or(predecessor.map(Reference::of));
     for backup in own.filter(|backup| trusted.is_none_or(|trusted| backup.data.time > trusted.data.time)) {
         let shrunk = || previous.into_iter().chain(trusted).find_map(|earlier| earlier.shrunk_to(backup, limit));
-        if let Some(why) = previous.and_then(|previous| previous.replaced_by(backup)).or_else(shrunk) {
+        let lacking = || backup.lacks_rows.then(|| format!("{backup} has the warning that it may lack rows"));
+        if let Some(why) = previous.and_then(|previous| previous.replaced_by(backup)).or_else(shrunk).or_else(lacking) {
             let last_good = previous.and_then(|previous| previous.backup).map(Backup::short_id);
             return Some(Suspicion { why, last_good, newest: newest.data.clone() });
         }
@@ -106,6 +110,7 @@ mod tests {
     fn a_backup_that_has_shrunk_or_is_of_other_data_is_suspect() {
         for (backups, last_good, evidence) in [
             ("1 a 100 proven; 2 a 49", "a1", "less than 50 %"),
+            ("1 a 100 proven; 2 a 90 lacking; 3 a 90", "a1", "may lack rows"),
             ("1 a 100 proven; 2 a 10; 3 a 500", "a1", "backup a2 of"),
             ("1 a 100 proven; 2 a 70; 3 a 45", "a2", "size of backup a1"),
             ("1 a 100 proven; 2 a 900; 3 a 300", "a2", "size of backup a2"),

@@ -121,6 +121,8 @@ pub struct Backup {
     pub description: Option<String>,
     /// Whether data seemed to be lost when it was stored.
     pub was_suspect: bool,
+    /// Whether its dump has said that it lacks rows.
+    pub lacks_rows: bool,
     /// Whether a proof has restored it.
     pub is_proven: bool,
     /// Whether it cannot be read, or has not been [shown to be whole](super::damage).
@@ -158,6 +160,8 @@ pub enum Note {
         /// Whether data seems to be lost.
         is_suspect: bool,
     },
+    /// The inventory and warnings of a dump that has said that it lacks rows.
+    DescriptionOfLoss,
     /// A proof has restored it.
     Proof,
 }
@@ -169,6 +173,7 @@ impl Note {
         let kind: &[&str] = match self {
             Self::Description { is_suspect: false } => &["note=description"],
             Self::Description { is_suspect: true } => &["note=description", "suspect=true"],
+            Self::DescriptionOfLoss => &["note=description", "suspect=true", "lacks-rows=true"],
             Self::Proof => &["note=proof"],
         };
         kind.iter().map(|tag| (*tag).to_owned()).chain([format!("backup={}", backup.tree)]).collect()
@@ -211,6 +216,7 @@ pub fn backups(snapshots: &[Snapshot], hosts: &Hosts) -> Vec<Backup> {
             is_of_replaced_data: snapshot.hostname == hosts.replaced,
             description: note("description").map(|note| note.id.clone()),
             was_suspect: notes.iter().any(|note| note.tag("suspect").is_some()),
+            lacks_rows: notes.iter().any(|note| note.tag("lacks-rows").is_some()),
             is_proven: note("proof").is_some() && !snapshot.is_damaged,
             is_damaged: snapshot.is_damaged,
             notes: notes.iter().map(|note| note.id.clone()).collect(),
@@ -263,6 +269,7 @@ pub(super) fn history(lines: &str) -> Vec<Backup> {
             is_of_replaced_data: words.contains(&"replaced"),
             description: (!words.contains(&"released")).then(String::new),
             was_suspect: words.contains(&"suspect"),
+            lacks_rows: words.contains(&"lacking"),
             is_proven: words.contains(&"proven"),
             is_damaged: words.contains(&"damaged"),
             ..Backup::default()

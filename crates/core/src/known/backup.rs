@@ -113,7 +113,7 @@ impl SetSummary {
     pub(super) fn incomplete_backup(&self) -> Option<Problem> {
         let omissions = Some(&self.ledger()?.state.content.omissions).filter(|omissions| !omissions.is_empty())?;
         let facts = "The newest backup is incomplete";
-        let remedy = "Save what it lacks in another way, and name that in the policy's `acceptedOmissions`. The next backup then ends this problem";
+        let remedy = "Remove the cause, or accept it with a part of its text in the policy's `acceptedOmissions`. The next backup then ends this problem";
         let problem = Problem::quoting(Kind::BackupIncomplete, format!("{facts}. {} {remedy}", omissions.join(" ")));
         Some(problem.with_facts(facts).with_remedy(remedy))
     }

@@ -1,27 +1,30 @@
 # shellcheck shell=sh disable=SC2154 # The other parts of a backup task set the variables.
 # Ends a dump that blocks the application. A statement such as ALTER TABLE waits for the locks of pg_dump, and all further queries of its
-# table wait behind it. DUMP_MAY_BLOCK is an interval of PostgreSQL.
+# table wait behind it. DUMP_MAY_BLOCK has the seconds for which it may wait.
 
 # The text of a statement can have values, so only its first words are named.
-END_BLOCKING_DUMP="select format('%s has waited %s for its lock on the table %s', substring(waiting.query from '^\\s*([A-Za-z]+(?: +[A-Za-z]+)?)'),
+END_BLOCKING_DUMP="select format('%s has waited %s s for its lock on the table %s', substring(waiting.query from '^\\s*([A-Za-z]+(?: +[A-Za-z]+)?)'),
     :'patience', to_json(relation::regclass)), pg_terminate_backend(dump.pid)
   from pg_locks join pg_stat_activity waiting using (pid), pg_stat_activity dump
-  where locktype = 'relation' and not granted and waiting.query_start < now() - :'patience'::interval
+  where locktype = 'relation' and not granted
+    and coalesce((to_jsonb(pg_locks) ->> 'waitstart')::timestamptz, waiting.query_start) < now() - :'patience'::int * interval '1 s'
     and dump.application_name = :'dump' and dump.pid = any (pg_blocking_pids(waiting.pid)) \\watch 5"
 
-# watch_for_waiters ID starts a session that watches the pg_dump with the name `dump_name`.
+# watch_for_waiters ID starts a session that watches those with the name `dump_name`. Every user can read that name, so it must not have the dump's key.
 watch_for_waiters() {
-  dump_name=stateful-guardian-$key waiters=/guardian/dump-$key.waiters
-  psql -XAtqw -d "$(uri_of "$1")" -v "patience=${DUMP_MAY_BLOCK:-1 min}" -v "dump=$dump_name" > "$waiters" 2> /dev/null <<SQL &
+  dump_name=stateful-guardian-$(random_key)
+  waiters=/guardian/$dump_name.waiters
+  psql -XAtqw -d "$(uri_of "$1")" -v "patience=${DUMP_MAY_BLOCK:-60}" -v "dump=$dump_name" > "$waiters" 2> /dev/null <<SQL &
 $END_BLOCKING_DUMP
 SQL
   watcher=$!
 }
 
-# Sets `waiter` to a clause about the statement for which the dump was ended, or to nothing.
+# stop_watching ID fails if the dump was ended for a statement.
 stop_watching() {
   kill "$watcher" 2> /dev/null || true
   wait "$watcher" 2> /dev/null || true
   waiter=$(sed -n 's/|t$//p' "$waiters")
   rm -f "$waiters"
+  [ -z "$waiter" ] || fail_dump "$1" "it was ended, because $(first_line "$waiter"). Schedule the backup for another time, or set DUMP_MAY_BLOCK in tasks.dump.env to more seconds."
 }

@@ -38,7 +38,8 @@ SERVER_OMISSIONS="select format('The dump lacks the tablespace %s. Its tables an
     from pg_database where datconnlimit = -2
   union all select distinct format('The dump lacks the setting %s, which ALTER SYSTEM has set.', name) from pg_file_settings
     where sourcefile like '%/postgresql.auto.conf' and setting not in ('yeS', 'ofF', '00') and name not like 'stateful_guardian.%'
-      and name not in ('primary_conninfo', 'primary_slot_name', 'recovery_target_timeline', 'hot_standby_feedback', 'wal_keep_size')"
+      and name not in ('primary_conninfo', 'primary_slot_name', 'recovery_target_timeline', 'hot_standby_feedback', 'wal_keep_size')
+      and (name, setting) <> ('restore_command', 'false')"
 
 DATABASE_OMISSIONS="select to_json(current_database()) as database \\gset
   select format('The dump lacks the index %s in the database %s, because it is invalid.', to_json(indexrelid::regclass), :'database')
@@ -157,8 +158,7 @@ dump_content() {
       fi
     } 2>&1 >&3)
   } 3>&1
-  stop_watching
-  [ -z "$waiter" ] || fail_dump "$1" "it was ended, because $(first_line "$waiter"). Schedule the backup for another time, or set DUMP_MAY_BLOCK in tasks.dump.env."
+  stop_watching "$1"
   case $messages in *"$key failed"*)
     messages=$(printf '%s\n' "$messages" | sed -n "/^$key/d; /[Cc]ommand was:/q; /[Qq]uery was:/q; /^pg_dump: error:/,\$p" | sed 's/^pg_dump: [a-z]*: //' | tr '\n' ' ')
     fail_dump "$1" "${messages:-pg_dump was ended, or could not write.}";;

@@ -15,15 +15,17 @@ SAMPLES="select format('select %L from only %s tablesample system (%s) having co
   $TABLES and relpersistence = 'p' and relhasindex and relpages >= 8 and relallvisible > 0 and reltuples > 0"
 
 # run_each ID goes on after an error, because the application may drop a table meanwhile. pg_dump reports all that matters.
-run_each() { psql -XAtqw -d "$(uri_of "$1")" 2> /dev/null; }
+run_each() { PGAPPNAME=$dump_name psql -XAtqw -d "$(uri_of "$1")" 2> /dev/null; }
 
 # require_all_rows ID
 require_all_rows() {
   samples=$(query_in "$1" "$SAMPLES")
   [ -n "$samples" ] || return 0
-  lost=$(printf '%s\n' "$samples" | run_each "$1" | run_each "$1")
+  watch_for_waiters "$1"
+  lost=$(printf '%s\n' "$samples" | run_each "$1" | run_each "$1") || lost=''
+  stop_watching "$1"
   [ -n "$lost" ] || return 0
   lost="The database $(name_of "$1") $(first_line "$lost"), so its files are damaged."
-  if is_taken_as_it_is || may_replace; then warn "$lost"; return; fi
+  if is_taken_as_it_is || may_replace; then warn "$lost The dump may lack rows."; return; fi
   fail "$lost The earlier backups stay. Restore one with --set-aside, or add --pod $GUARDIAN_POD to dump what is left."
 }

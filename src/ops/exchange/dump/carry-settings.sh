@@ -8,15 +8,32 @@ done
 [ -e "$data/global/pg_control" ] || exit 0
 old=$1${data#"$2"}
 
-# An empty file is a damaged one.
-is_usable() { [ -r "$1" ] && [ -s "$1" ]; }
+# Succeeds if the file has rules, and each of them begins with a word that the server knows.
+has_only_rules() {
+  rules=0 continues=false
+  while read -r word rest; do
+    $continues || case $word in
+      local | host | hostssl | hostnossl | hostgssenc | hostnogssenc | include | include_dir | include_if_exists) rules=$((rules + 1));;
+      '' | '#'*) ;;
+      *) return 1;;
+    esac
+    case $word$rest in *\\) continues=true;; *) continues=false;; esac
+  done < "$1"
+  [ $rules -gt 0 ] || [ -n "$word" ]
+}
+
+# A damaged file may be the reason for the restore.
+is_usable() {
+  [ -r "$1" ] && [ -s "$1" ] || return 1
+  [ "${1##*/}" != pg_hba.conf ] || has_only_rules "$1"
+}
 
 for file in "$old"/*.conf "$old"/*.crt "$old"/*.key "$old"/*.crl "$old"/*.pem "$old"/conf.d; do
   case ${file##*/} in postgresql.conf | postgresql.auto.conf | recovery.conf) continue;; esac
   if is_usable "$file"; then
     cp -RPp "$file" "$data/"
   elif [ -e "$file" ]; then
-    echo "The old ${file##*/} is empty or cannot be read, so the restored server does not have its content."
+    echo "The old ${file##*/} is empty, damaged or unreadable, so the restored server does not have its content."
   fi
 done
 
