@@ -310,6 +310,7 @@ webhooks:
   - name: can-destroy-data
     expression: >-
       object == null || oldObject == null || object.spec.template != oldObject.spec.template ||
+      object.spec.?ordinals.?start.orValue(0) != oldObject.spec.?ordinals.?start.orValue(0) ||
       object.spec.?replicas.orValue(1) == 0 && oldObject.spec.?replicas.orValue(1) > 0
   failurePolicy: Fail
   timeoutSeconds: 10

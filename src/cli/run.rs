@@ -6,7 +6,6 @@ use std::io::{self, Write as _};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use guardian_core::dump_source::AS_IT_IS_VARIABLE;
 use guardian_core::policy::MAX_TIMEOUT;
 
 use super::flags::duration;
@@ -63,9 +62,6 @@ pub(super) struct Args {
     /// Run in this pod, overriding the target
     #[arg(long)]
     pod: Option<String>,
-    /// Dump that pod even if it is behind its primary, has none, or is damaged
-    #[arg(long, requires = "pod")]
-    as_it_is: bool,
     /// Override the policy's timeout
     #[arg(long, value_name = "DURATION", value_parser = duration(MAX_TIMEOUT.as_secs() / 3600))]
     timeout: Option<Duration>,
@@ -85,10 +81,7 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<u8, Failure> {
         if let Some(direct) = DirectRun::find(&runner, &args.name, args.pod.as_deref(), is_trial).await? {
             return run_directly(args, &direct).await;
         }
-        let mut run = Run::find(runner, &args.name, args.pod.as_deref(), args.timeout, is_trial).await?;
-        if args.as_it_is {
-            run.command.hook.env.insert(AS_IT_IS_VARIABLE.to_owned(), "true".to_owned());
-        }
+        let run = Run::find(runner, &args.name, args.pod.as_deref(), args.timeout, is_trial).await?;
         if args.dry_run {
             report::rehearsed(args, &run, &run.plan().await?)?;
             return Ok(0);

@@ -87,17 +87,22 @@ impl Surroundings {
     }
 
     /// Whether a StatefulSet has a PVC that somebody has prepared. Helm creates an ordinary PVC itself, so that one has to be older than the predecessor.
-    fn brings_data(&self, set: &Footprint, predecessor: &Home) -> bool {
+    /// While the predecessor runs, a newer PVC from a template may be the empty one of an upgrade that was rolled back.
+    fn brings_data(&self, set: &Footprint, predecessor: &Home, predecessor_runs: bool) -> bool {
         let earlier =
             || self.ledgers.values().filter(|state| state.set_uid != set.uid).filter_map(|state| state.data.home.as_ref());
         set.data_claims().any(|(name, is_template)| {
             self.claims.get(&name).is_some_and(|claim| {
-                let is_older = if is_template {
+                let is_older = if is_template && !predecessor_runs {
                     set.created.is_none_or(|created| claim.created < created)
                 } else {
                     claim.created < predecessor.since
                 };
-                is_older || claim.has_source || earlier().any(|home| home.claims.get(&name) == Some(&claim.uid))
+                let may_be_left_over = is_template
+                    && predecessor_runs
+                    && set.created.is_some_and(|created| created.duration_since(claim.created) <= notice::REPLACES_WITHIN);
+                let was_used = || earlier().any(|home| home.claims.get(&name) == Some(&claim.uid));
+                is_older || claim.has_source || !may_be_left_over && was_used()
             })
         })
     }
@@ -144,7 +149,7 @@ pub fn predecessors<'s>(set: &Footprint, around: &'s Surroundings) -> Vec<Predec
         home.claims.retain(|claim, uid| around.has_claim(claim, uid));
         let is_same = home.database == database.engine.name
             && (*name == set.name || is_same_place(set, &home) && !around.was_beside(set, &home));
-        if !is_same || home.claims.is_empty() || around.brings_data(set, &home) {
+        if !is_same || home.claims.is_empty() {
             return None;
         }
         let uses_them = |other: &&Footprint| home.claims.keys().any(|claim| other.uses(claim));
@@ -152,7 +157,8 @@ pub fn predecessors<'s>(set: &Footprint, around: &'s Surroundings) -> Vec<Predec
         let exists = users.peek().is_some();
         // Another StatefulSet on its PVCs goes on with the data, and has a ledger of its own.
         let is_inherited = users.any(|user| user.name != *name || user.name == set.name);
-        (!is_inherited).then_some(Predecessor { name, exists, home, state })
+        let runs = exists && home.stopped.is_none();
+        (!is_inherited && !around.brings_data(set, &home, runs)).then_some(Predecessor { name, exists, home, state })
     };
     around.ledgers.iter().filter_map(of_ledger).collect()
 }

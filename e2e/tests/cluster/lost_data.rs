@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use guardian_core::ledger::Ledger;
-use guardian_e2e::{Failure, Namespace, Outcome, eventually, guardian, namespace, shell};
+use guardian_e2e::{Failure, Namespace, Outcome, eventually, guardian, namespace, shell_within};
 use guardian_objects::names;
 use serde_json::{Value, json};
 
@@ -157,11 +157,18 @@ async fn a_primary_on_a_new_volume_waits_and_the_advice_brings_the_data_back() -
         let ledger =
             ns.until_ledger("redis", "the primary waits", |ledger| hold(ledger).map(drop).ok_or_else(String::new)).await?;
         let advice = hold(&ledger).unwrap_or_default();
-        let [dump, accept, load] = advice.split('`').skip(1).step_by(2).collect::<Vec<_>>()[..] else { panic!("{advice}") };
+        let [back_up, restore, _] = advice.split('`').skip(1).step_by(2).collect::<Vec<_>>()[..] else { panic!("{advice}") };
         let folder = tempfile::tempdir().expect("a directory");
-        shell(folder.path(), &format!("{dump} && {accept}")).await?.ok()?;
-        ns.settled("redis").await?;
-        eventually(load, async || shell(folder.path(), load).await?.ok()).await?;
+        let follow = async |command: &str| {
+            let line = format!(
+                "export RESTIC_REPOSITORY=$PWD/rescue RESTIC_PASSWORD=for-this-test RESTIC_CACHE_DIR=$PWD/cache; {command}"
+            );
+            shell_within(folder.path(), &line, WITHIN).await?.ok()
+        };
+        let stored = follow(&format!("restic init --quiet && {back_up}")).await?.stdout;
+        let id = stored.split_whitespace().nth(2).unwrap_or_default();
+        follow(&restore.replace(" ID ", &format!(" {id} --yes "))).await?;
+        until_status(ns, "redis", "").await?;
         assert_eq!(in_redis(ns, "redis-cli get order").await?.trim(), "paid");
         Ok(())
     })

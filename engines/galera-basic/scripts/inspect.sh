@@ -10,9 +10,13 @@ set -u
 . ../../postgres/scripts/mounts.sh
 
 # A member that cannot apply a write, as on a full disk, leaves its cluster, and refuses queries until it restarts.
-case $(sql "show global status like 'wsrep_cluster_status'; show global variables like 'wsrep_provider'") in
+case $(sql "show global status like 'wsrep_cluster_status'; show global variables like 'wsrep_provider'; show global variables like 'wsrep_reject_queries'") in
 # A server without Galera calls itself disconnected too.
-*wsrep_provider?none) ;;
+*wsrep_provider?none?wsrep* | *wsrep_provider?none) ;;
+*wsrep_reject_queries?ALL*)
+  echo "error: This member rejects all queries. If it has started a second cluster, as \`guardian history\` tells, a restart alone does not help:" \
+    "its start script has to join the other pods in place of the bootstrap. [writes-refused]"
+  exit 0;;
 *Disconnected*)
   echo "error: This member has left its cluster, as it does after a full disk, and does not return by itself. If its volume has room and" \
     "other members are synced, restart it: \`kubectl -n $GUARDIAN_NAMESPACE delete pod $GUARDIAN_POD\`. [replica-disconnected]"

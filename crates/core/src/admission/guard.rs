@@ -211,7 +211,8 @@ impl Request {
         let set = if review.subresource.is_some() { stored.whole.as_deref().cloned() } else { parsed("object") };
         let (Some(mut set), Ok(from), Ok(to)) = (set, u32::try_from(from), u32::try_from(to)) else { return Ok(()) };
         set.declared_replicas_mut().set(to);
-        Scaling { set: &set, from, namespace, policy, facts }.check()
+        let scaling = Scaling { set: &set, from, namespace, policy, facts };
+        if self.renumbers { scaling.check_first_ordinal() } else { scaling.check() }
     }
 
     /// The verdict about a template that may not fit the data, that would stop all pods at once, or whose pods would not start.

@@ -50,6 +50,20 @@ impl Scaling<'_> {
         }
     }
 
+    /// For a request that changes `spec.ordinals.start`. The PVCs of a pod have its ordinal in their names.
+    pub(super) fn check_first_ordinal(&self) -> Result<(), Refusal> {
+        let name = self.set.name();
+        if self.policy.cache || !self.facts.ledger_of(name)?.has_own_data() {
+            return Ok(());
+        }
+        let message = format!(
+            "changing `spec.ordinals.start` of StatefulSet {name} would replace pods that have data by pods with other PVCs. If you have \
+             moved that data, run {}, and remove that annotation afterwards",
+            self.advice().annotate_for_now(names::HOLD, "renumber")
+        );
+        Err(Refusal::Deny(Reason::FirstOrdinalChanged, message))
+    }
+
     fn check_zero(&self) -> Result<(), Refusal> {
         let name = self.set.name();
         if !deletes_data_at_zero(self.set, &self.set.annotations(), self.policy) || !self.facts.ledger_of(name)?.has_own_data() {

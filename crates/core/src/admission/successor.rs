@@ -51,7 +51,7 @@ pub(super) fn judge(review: &Review<'_>, facts: &ClusterFacts) -> Verdict {
     let message = format!(
         "StatefulSet {} would start empty, {danger}.{rollback} To keep that data, go back to the \
          previous names of the StatefulSet and its volumeClaimTemplates, or mount the old PVC, as many charts do with `existingClaim`. `guardian migrate` moves the data \
-         while the old StatefulSet runs. To start empty, for example before a restore, give the new StatefulSet or its pod template the annotation {}={}. docs/data.md explains these ways",
+         of a running StatefulSet. To start empty, for example before a restore, give the new StatefulSet or its pod template the annotation {}={}. docs/data.md explains these ways",
         set.name,
         names::ALLOW_EMPTY_START,
         all.join(",")

@@ -56,10 +56,11 @@ impl EmptyPrimary {
                 pod.name
             )
         } else if policy.tasks.contains_key(DUMP) {
+            let of = if *set == observed.set.name { String::new() } else { format!(" --of {namespace}/{set}") };
             format!(
-                "To keep that data, run `guardian run -n {namespace} {set} dump --pod {replica} --as-it-is > rescued.dump`, and only after \
-                 it has succeeded, `guardian data accept {target}`. When the pod is ready, run `guardian run {target} load < rescued.dump`, and \
-                 accept the data once more"
+                "To keep that data, run `guardian backup create -n {namespace} {set} --pod {replica}`, and then `guardian restore dump \
+                 {target}{of} --backup ID --set-aside --accept-loss`. Both need a restic repository, which may be a local folder. To give up the \
+                 data, run `guardian data accept {target}`"
             )
         } else {
             format!("Save that data first. `guardian data accept {target}` then lets the pod start empty")

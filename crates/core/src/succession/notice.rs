@@ -9,7 +9,7 @@ use crate::ledger::{DataLoss, EarlierData, Fingerprint, Home, KnownData, State, 
 use crate::recognition::Footprint;
 
 /// A StatefulSet that has run beside another one for longer is a second database. Argo CD may prune only when a person says so.
-const REPLACES_WITHIN: SignedDuration = SignedDuration::from_hours(24);
+pub(super) const REPLACES_WITHIN: SignedDuration = SignedDuration::from_hours(24);
 /// A rollback deletes the successor just after it has created the predecessor. The loss stays in that ledger for the next attempt.
 const ROLLBACK_WITHIN: SignedDuration = SignedDuration::from_secs(30);
 

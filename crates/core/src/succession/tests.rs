@@ -265,3 +265,14 @@ fn the_loss_is_reported_while_the_predecessor_exists_without_its_services() {
     assert!(noticed(&new, &reached(Some(false)), |state| state.clone_from(&lost)).data.loss.is_some());
     assert_eq!(noticed(&new, &reached(Some(true)), |state| state.clone_from(&lost)).data.loss, None);
 }
+
+#[test]
+fn the_empty_volume_of_an_upgrade_that_was_rolled_back_is_no_data() {
+    let (mut around, old) = left_by(&json!({}));
+    let renamed = set("renamed", "data", &json!({}));
+    around.sets = vec![old, Arc::new(renamed.clone())];
+    let retried = and(around, claim("data-renamed-0", UPGRADED - SignedDuration::from_mins(5)));
+    assert_eq!(empty_successor("db", &retried, UPGRADED), Some("renamed"));
+    let copied_while_stopped = with(retried, |state| state.data.home.as_mut().unwrap().stopped = Some(INSTALLED));
+    assert!(!is_successor(&renamed, &copied_while_stopped));
+}

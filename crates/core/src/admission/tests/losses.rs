@@ -181,6 +181,17 @@ fn zero_replicas_may_not_delete_the_volumes() {
 }
 
 #[test]
+fn another_first_ordinal_may_not_leave_the_volumes_behind() {
+    let renumbered = |case: &Case| {
+        let new = case.clone().merged(&json!({"spec": {"ordinals": {"start": 1}}}));
+        case.ask("StatefulSet", &new.set, &case.set, &json!({}))
+    };
+    let case = deleting("whenScaled");
+    refusal(renumbered(&case), Reason::FirstOrdinalChanged);
+    case.harmless_neighbours().iter().for_each(|neighbour| passes(&renumbered(neighbour)));
+}
+
+#[test]
 fn a_deletion_may_not_take_the_volumes_along() {
     let case = deleting("whenDeleted");
     let by_user = json!({});

@@ -27,7 +27,7 @@ fn held(example: &Example, ordinal: u32) -> Option<EmptyPrimary> {
 #[test]
 fn only_the_primary_waits_and_only_while_it_would_harm_another_member() {
     let example = after_loss(2);
-    assert!(held(&example, 0).unwrap().held.why.contains("guardian run -n shop redis dump --pod redis-1"));
+    assert!(held(&example, 0).unwrap().held.why.contains("guardian backup create -n shop redis --pod redis-1"));
     assert_eq!((held(&example, 1), held(&after_loss(1), 0)), (None, None));
     let harmless: [fn(&mut Example); 9] = [
         |example| example.observed.pods.get_mut(&1).unwrap().role = Some("primary".into()),
@@ -52,7 +52,7 @@ fn a_replica_in_another_stateful_set_counts_until_that_has_the_primary() {
     let mut example = after_loss(1);
     let replicas = GroupMember { name: "read".into(), replica_with_data: Some("read-0".into()), ..GroupMember::default() };
     example.observed.group.others = vec![replicas];
-    assert!(held(&example, 0).unwrap().held.why.contains("guardian run -n shop read dump --pod read-0"));
+    assert!(held(&example, 0).unwrap().held.why.contains("redis --of shop/read --backup ID"));
     example.observed.group.others[0].rank.1 = true;
     assert_eq!(held(&example, 0), None);
 }
@@ -84,5 +84,5 @@ fn no_dump_is_advised_from_a_replica_without_a_pod() {
     let mut example = after_loss(2);
     example.observed.pods.remove(&1);
     let why = held(&example, 0).unwrap().held.why;
-    assert!(why.contains("copy the files from its PVC") && !why.contains("dump"), "{why}");
+    assert!(why.contains("copy the files from its PVC") && !why.contains("backup"), "{why}");
 }
