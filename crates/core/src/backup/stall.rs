@@ -17,7 +17,7 @@ const WITHOUT_LOCKS: Duration = Duration::from_mins(11);
 #[must_use]
 pub fn patience(policy: &Policy, dump: &Hook) -> Duration {
     let database = policy.engine().and_then(|engine| Database::of_engine(engine.name)).filter(|_| dump.is_built_in_backup_task());
-    let may_block = database.is_none_or(|database| database.server().has(Logic::MySql));
+    let may_block = database.is_none_or(|database| database.has(Logic::MySql) || database.has(Logic::Galera));
     let allowed = dump.env.get(MAY_BLOCK_VARIABLE).and_then(|seconds| seconds.parse().ok()).map(Duration::from_secs);
     allowed.unwrap_or_default().max(if may_block { WITH_LOCKS } else { WITHOUT_LOCKS })
 }
@@ -25,7 +25,6 @@ pub fn patience(policy: &Policy, dump: &Hook) -> Duration {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::lifecycle::tests::example::policy_of;
 
     #[test]
     fn a_dump_that_can_block_the_application_waits_a_minute_unless_its_policy_allows_more() {
@@ -37,7 +36,8 @@ mod tests {
             ("from: postgres-basic", 660),
             ("from: redis-basic", 660),
         ] {
-            let policy = policy_of(text);
+            let document = format!("apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\n{text}");
+            let policy = crate::policy::parse("db", &[("policy.yaml".to_owned(), document)].into()).unwrap();
             assert_eq!(patience(&policy, &policy.tasks["dump"].hook).as_secs(), seconds, "{text}");
         }
     }
