@@ -63,8 +63,9 @@ dump_around() {
 check_renames() {
   sql leader -e "create database archive; create table archive.big (body mediumtext); insert into archive.big values (repeat('x', 3e6)), (repeat('y', 3e6));
     create table shop.next like shop.orders"
-  fails_with 'renamed during the dump.*shop/next to shop/orders' dump_around 'rename table shop.orders to shop.former, shop.next to shop.orders'
-  fails_with 'shop/former to archive/former' dump_around 'rename table shop.former to archive.former'
+  fails_with 'renamed during the dump.*shop/next to shop/orders' dump_around 'rename table shop.orders to shop.former, shop.next to shop.orders, shop.former to shop.next'
+  # mysqldump notices this by itself if it has listed the tables already.
+  fails_with 'shop/next to archive/next|next. doesn.t exist' dump_around 'rename table shop.next to archive.next'
   dump_around 'delete from shop.orders'
   sql leader -e 'drop database archive'
 }

@@ -47,7 +47,7 @@ async fn alone_a_drained_primary_hands_its_role_over_and_comes_back_as_a_replica
         linked(ns, FIRST, &primary).await?;
         for (key, value) in [("greeting", "hello"), ("after", "the drain")] {
             // The replication is asynchronous.
-            guardian_e2e::eventually(key, async || crate::expect(redis(ns, FIRST, &["get", key]).await? == value, key)).await?;
+            eventually(key, async || crate::expect(redis(ns, FIRST, &["get", key]).await? == value, key)).await?;
         }
         let told = guardian(&["history", "-n", &ns.name, SET]).await?.ok()?;
         assert!(told.stdout.contains("switchover"), "{}", told.stdout);
