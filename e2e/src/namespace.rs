@@ -132,6 +132,8 @@ impl Namespace {
                 last: "it was still running".to_owned(),
             }),
             Ok(Err(panic)) => resume_unwind(panic),
+            // The test may have deleted its namespace itself.
+            Ok(Ok(result)) if matches!(&delete, Err(kube::Error::Api(status)) if status.code == 404) => result,
             Ok(Ok(result)) => result.and(delete.map(drop).map_err(Failure::from)),
         }
     }

@@ -327,12 +327,13 @@ finds_zeroed_pages_and_takes_no_deletion_for_them() {
   sql restored -d shop -c 'drop table "lost rows"'
 }
 
+alter_during_dump() {
+  task_with DUMP_MAY_BLOCK=1 restored dump |
+    { grep -aqm 1 '^COPY .*blocked' && sql restored -d shop -c "set lock_timeout = '1 min'" -c 'alter table blocked add extra int' && cat > /dev/null; }
+}
+
 ends_a_dump_that_blocks_the_application() {
   sql restored -d shop -c "create table blocked as select repeat(md5(n::text), 30) as note from generate_series(1, 5000) n"
-  alter_during_dump() {
-    task_with DUMP_MAY_BLOCK=1 restored dump |
-      { grep -aqm 1 '^COPY .*blocked' && sql restored -d shop -c "set lock_timeout = '1 min'" -c 'alter table blocked add extra int' && cat > /dev/null; }
-  }
   fails_with 'alter table has waited 1 s for its lock on the table .*blocked.*DUMP_MAY_BLOCK' alter_during_dump
   sql restored -d shop -c 'select count(extra) from blocked' -c 'drop table blocked' > /dev/null
 }

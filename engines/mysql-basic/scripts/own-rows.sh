@@ -25,7 +25,8 @@ keep_rows_unless_compared() {
   [ -z "$is_unfinished" ] && [ -n "$own_databases" ] || return 0
   directory=$(query 'select @@datadir')
   needed_mib=$(query "select ceiling(coalesce(sum(data_length), 0) * 2 / 1048576) $TABLES")
-  measure_volume "$directory" && [ "$free_mib" -gt "$needed_mib" ] ||
+  measure_volume "$directory" || free_mib=0
+  [ "$free_mib" -gt "$needed_mib" ] ||
     fail "It is unknown whether the source has all rows of $GUARDIAN_POD, and a dump of them needs $needed_mib MiB of free space." \
       "Enlarge the volume. If its rows may go, drop its databases after SET sql_log_bin = 0. Nothing was changed."
   kept=${directory%/}/before-copy-source-$(date +%Y%m%d-%H%M%S).sql

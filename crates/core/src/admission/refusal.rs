@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use guardian_objects::{Object, StatefulSet};
+use guardian_objects::{EnvSource, Object, StatefulSet};
 
 use super::facts::ClusterFacts;
 use super::verdict::{Question, Reason};
@@ -33,7 +33,7 @@ impl ClusterFacts {
         }
         let mut names: BTreeSet<&str> = found.settings.unseen.iter().map(String::as_str).collect();
         for container in set.pod_spec().all_containers() {
-            names.extend(container.env_from().iter().map(|source| source.config_map_name()));
+            names.extend(container.env_from().iter().map(EnvSource::config_map_name));
             names.extend(container.env().iter().filter_map(|variable| Some(variable.config_map_key()?.name())));
         }
         names.remove("");

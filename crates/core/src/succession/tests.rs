@@ -257,7 +257,7 @@ fn the_loss_is_reported_while_the_predecessor_exists_without_its_services() {
     let new = set("pg", "data", &json!({}));
     let reached = |has_service| {
         with(Surroundings { sets: vec![Arc::clone(&old)], ..around.clone() }, |state| {
-            state.data.topology.has_service = has_service
+            state.data.topology.has_service = has_service;
         })
     };
     assert_eq!(noticed(&new, &reached(None), |_| ()).data.loss, None);
