@@ -10,9 +10,10 @@ use crate::ops::disable::unpin::Consent;
 use crate::ops::disable::{self, eject, reserves, unpin};
 use crate::plumbing::cluster::Cluster;
 use crate::plumbing::connection::Connection;
-use crate::plumbing::emptied;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::dry;
+use crate::plumbing::set::Set;
+use crate::plumbing::{emptied, leaving as claim};
 
 /// Disable a namespace: the controller runs no hooks there, and the webhook changes nothing
 ///
@@ -68,27 +69,35 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
             say!("Warning: writes stop when a pod restarts, because {harm}. See docs/leaving.md");
         }
         disable::schedules_left(&cluster, namespace).await.iter().for_each(|left| say!("Warning: {left}"));
-        let mut guarded = Vec::new();
-        if args.eject {
-            guarded = eject::guarded_sets(&cluster, namespace).await?;
-            if !args.accept_data_loss {
-                disable::refuse_during_restore(&cluster, namespace, &guarded).await?;
+        let leave = async || {
+            let consent = if args.yes { Consent::Given } else { Consent::Needs("--yes") };
+            unpin::hand_back(&cluster, namespace, &cluster.services(namespace).await?, args.dry_run, consent).await?;
+            disable::disable(&cluster, namespace, args.dry_run).await?;
+            for reserve in reserves.iter().filter(|_| !args.dry_run) {
+                reserve.remove().await;
             }
-            let outlooks = eject::outlooks(&cluster, namespace, &guarded).await?;
-            emptied::refuse(&outlooks, args.accept_data_loss)?;
-            outlooks.iter().filter_map(|outlook| outlook.loss.as_ref()).for_each(|loss| say!("You have accepted that {loss}"));
-            args.confirm_restarts(&cluster, &guarded)?;
-        } else {
+            anstream::println!("namespace {namespace} disabled{}", dry(args.dry_run));
+            Ok(())
+        };
+        if !args.eject {
             args.confirm_harms(&cluster, &disable::left_behind(&cluster, namespace).await?)?;
+            return leave().await;
         }
-        let consent = if args.yes { Consent::Given } else { Consent::Needs("--yes") };
-        unpin::hand_back(&cluster, namespace, &cluster.services(namespace).await?, args.dry_run, consent).await?;
-        disable::disable(&cluster, namespace, args.dry_run).await?;
-        for reserve in reserves.iter().filter(|_| !args.dry_run) {
-            reserve.remove().await;
+        let guarded = eject::guarded_sets(&cluster, namespace).await?;
+        let handle = |object| Set { cluster: cluster.clone(), namespace: namespace.to_owned(), object, is_dry_run: args.dry_run };
+        let sets = Vec::from_iter(guarded.iter().cloned().map(handle));
+        for set in &sets {
+            claim::look_ahead(set, args.accept_data_loss).await?;
         }
-        anstream::println!("namespace {namespace} disabled{}", dry(args.dry_run));
-        if args.eject { args.eject_all(&cluster, &guarded).await } else { Ok(()) }
+        let outlooks = eject::outlooks(&cluster, namespace, &guarded).await?;
+        emptied::refuse(&outlooks, args.accept_data_loss)?;
+        outlooks.iter().filter_map(|outlook| outlook.loss.as_ref()).for_each(|loss| say!("You have accepted that {loss}"));
+        args.confirm_restarts(&cluster, &guarded)?;
+        let leave_and_eject = async {
+            leave().await?;
+            args.eject_all(&cluster, &guarded).await
+        };
+        claim::around(&sets, args.accept_data_loss, Box::pin(leave_and_eject)).await
     })
 }
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 use clap::{ArgMatches, Args as _, FromArgMatches as _, ValueEnum};
 use guardian_core::exchange::{self, Kind};
 use guardian_core::ledger::{Exchange, ExchangeStage, SideName};
+use guardian_core::request::exclusion::Operation;
 
 use super::flags::duration;
 use super::flags::schedule::moved;
@@ -115,6 +116,11 @@ impl Flags {
     async fn turn_back(&self, cluster: &Cluster, namespace: &str, exchange: &Exchange) -> Result<Driver, Failure> {
         // What cannot be undone is refused before the question.
         exchange.undone(now())?;
+        if !exchange.is_open()
+            && let Ok(set) = Set::open(cluster, namespace, &self.target.set).await
+        {
+            set.look_ahead(Operation::Exchange).await.map_err(|why| format!("nothing was changed, because {why}"))?;
+        }
         if let Some(opened) = exchange.opened.filter(|_| exchange.target == SideName::New) {
             let what = format!(
                 "The old files lack every write since {opened:.0}. The present files are set aside in their turn, and no command returns to them."

@@ -30,6 +30,8 @@ use crate::plumbing::failure::Failure;
 ///
 /// It refuses a restart that would empty the database, because the data is on no PersistentVolume or is not saved.
 ///
+/// If the server keeps crashing, nothing is tested, and all pods are replaced at once. The database can then be restored.
+///
 /// If the command is interrupted, run it again. Until then, `status` reports the unfinished restart. For a database that is
 /// guarded already, it repeats the checks, and exits with 1 if one fails.
 #[derive(Debug, clap::Args)]

@@ -40,7 +40,7 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
     connection.run(async |cluster| {
         let sets = args.selection.open(&cluster).await?;
         for set in sets.iter().filter(|_| !args.lose_data) {
-            scale::require_no_restore(set).await?;
+            scale::require_no_other_operation(set).await?;
             if let Some(lost) = scale::lost_data(set).await {
                 let help = "Nothing was shut down: change that or save the data first, or add --lose-data if it may go";
                 return Err(format!("StatefulSet {} would lose data: {lost}. {help}", set.name()).into());

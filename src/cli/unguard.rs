@@ -70,7 +70,7 @@ fn show_plan(member: &Member) {
     let name = member.set.name();
     for job in &member.cron_jobs {
         anstream::println!(
-            "  - End its backups: delete the CronJob {} in {}. The stored backups stay.",
+            "  - End its backups: delete the CronJob {} in {}, with all that only it uses. The stored backups stay.",
             job.name(),
             job.namespace()
         );

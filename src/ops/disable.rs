@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use guardian_cluster::managers;
 use guardian_core::policy::Policy;
-use guardian_core::request::exclusion::Disruption;
 use guardian_core::request::first_restart;
 use guardian_core::request::leaving::{self, Dependence};
 use guardian_core::role::USUAL_PRIMARY;
@@ -89,19 +88,6 @@ pub(crate) async fn refuse_during_exchange(cluster: &Cluster, namespace: &str) -
     open.map_or(Ok(()), |open| {
         Err(format!("the namespace stays enabled while {}: {}", open.progress(), open.advice(namespace)).into())
     })
-}
-
-/// Fails if the restart of one of these StatefulSets would end a restore halfway.
-pub(crate) async fn refuse_during_restore(cluster: &Cluster, namespace: &str, sets: &[StatefulSet]) -> Result<(), Failure> {
-    for object in sets {
-        let set = Set { cluster: cluster.clone(), namespace: namespace.to_owned(), object: object.clone(), is_dry_run: false };
-        let Ok(ledger) = set.ledger().await else { continue };
-        let admitted = ledger.state.admit(Disruption::Leave, namespace, set.name());
-        admitted.map_err(|why| {
-            format!("StatefulSet {} stays guarded, because {why}. To go on anyway, add --accept-data-loss", set.name())
-        })?;
-    }
-    Ok(())
 }
 
 /// Whether the pods of a StatefulSet wait for the controller when they start, however long that takes.

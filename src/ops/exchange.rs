@@ -14,7 +14,7 @@
 //! | `archive` | the log and the base backup around a change of the data |
 
 pub(crate) mod archive;
-mod begin;
+pub(crate) mod begin;
 mod database;
 pub(crate) mod dump;
 mod files;

@@ -2,6 +2,7 @@
 
 mod backups;
 mod checks;
+mod crashed;
 mod manifests;
 mod member;
 mod policies;
@@ -11,6 +12,8 @@ mod trial;
 use std::io;
 
 pub(crate) use backups::Backups;
+use crashed::Crashed;
+use guardian_core::exchange::crash_loop::crash_loop;
 use guardian_objects::quantity::counted;
 pub(crate) use manifests::{binding_manifest, namespace_manifest};
 pub(crate) use member::Member;
@@ -21,7 +24,7 @@ use super::backup::schedule::Schedule;
 use crate::plumbing::cluster::Cluster;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::set::Set;
-use crate::plumbing::{approve, namespace};
+use crate::plumbing::{approve, emptied, leaving, namespace};
 
 /// What it takes to guard one database.
 pub(crate) struct Plan {
@@ -87,16 +90,53 @@ impl Plan {
         if let Some(backups) = &self.backups {
             backups.require_secret().await?;
         }
-        if self.members.iter().any(|member| member.manifest.is_some() || is_needed(&member.set)) {
+        let has_work = self.members.iter().any(|member| member.manifest.is_some() || is_needed(&member.set));
+        if has_work || self.has_crashed_unguarded_pod().await? {
             self.guard_with_restart(options, dialog).await
         } else {
             self.complete_without_restart(options, dialog).await
         }
     }
 
+    /// Kubernetes leaves such a pod as it is, although its template is guarded.
+    async fn has_crashed_unguarded_pod(&self) -> Result<bool, Failure> {
+        for Member { set, .. } in &self.members {
+            let view = set.view().await?;
+            let unguarded = view.pods.iter().filter(|(ordinal, pod)| restart::lacks_our_part(&view.set, **ordinal, pod));
+            if crash_loop(unguarded.map(|(_, pod)| pod)).is_some() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    async fn guard_crashed(&self, crashed: &Crashed, options: Options, dialog: &impl Dialog) -> Result<Outcome, Failure> {
+        emptied::refuse(self.members.iter().map(|member| &member.outlook), options.accepts_data_loss)?;
+        if !options.accepts_data_loss {
+            crashed.require_no_running_replica()?;
+        }
+        let mut report = |progress: &str| dialog.report(progress);
+        report(&crashed.plan());
+        if options.is_dry_run {
+            return Ok(Outcome::Planned);
+        }
+        require_installation(&self.named.cluster).await?;
+        dialog.confirm_restart(self)?;
+        self.put_policies_in_force(report).await?;
+        crashed::replace_pods(&self.members, &mut report).await?;
+        report(&crashed.advice(&self.named.namespace));
+        if self.backups.is_some() {
+            report("No backups are scheduled yet. Repeat this command when the database runs.");
+        }
+        Ok(Outcome::Guarded)
+    }
+
     async fn guard_with_restart(&mut self, options: Options, dialog: &impl Dialog) -> Result<Outcome, Failure> {
         checks::before_restart(&self.named, &mut self.members).await?;
         self.members.sort_by_key(Member::restart_rank);
+        if let Some(crashed) = Crashed::find(&self.members).await? {
+            return self.guard_crashed(&crashed, options, dialog).await;
+        }
         dialog.show_checks_before_restart(&self.members)?;
         checks::require_passed(&self.members, options.accepts_data_loss)?;
 
@@ -127,6 +167,9 @@ impl Plan {
 
     /// A database that is guarded already gets its backups, and is checked again.
     async fn complete_without_restart(&mut self, options: Options, dialog: &impl Dialog) -> Result<Outcome, Failure> {
+        for member in self.members.iter().filter(|_| !options.is_dry_run) {
+            leaving::release(&member.set).await;
+        }
         if let Some(backups) = &self.backups {
             dialog.show_plan_without_restart(backups);
             if !options.is_dry_run {
@@ -151,6 +194,7 @@ impl Plan {
         }
         report(&format!("namespace {namespace} is enabled"));
         for member in &self.members {
+            leaving::release(&member.set).await;
             if let Some(manifest) = &member.manifest {
                 policies::store(member, manifest).await?;
                 report(&format!("policy {} is stored", member.policy.name));

@@ -10,7 +10,7 @@ use guardian_core::lifecycle::replace::OtherMember;
 use guardian_core::lifecycle::{Observed, Pod, replace};
 use guardian_core::policy::Policy;
 use guardian_core::reason;
-use guardian_core::request::exclusion::Disruption;
+use guardian_core::request::exclusion::Operation;
 use guardian_core::request::replace as request;
 use guardian_objects::{self as objects, Claim, PersistentVolume, names};
 use k8s_openapi::api::core::v1 as core;
@@ -99,9 +99,10 @@ impl Member {
     }
 
     fn check(&self, state: &State) -> Result<Vec<&Pod>, Failure> {
-        let checked = replace::check(&self.observed, &self.policy, state, self.ordinal, &self.others);
-        let admitted = state.admit(Disruption::ReplaceVolumes, &self.set.namespace, self.set.name());
-        let checked = checked.and_then(|in_sync| admitted.map(|()| in_sync));
+        let checked = self.set.admit(state, Operation::ReplaceVolumes).and_then(|()| {
+            let in_sync = replace::check(&self.observed, &self.policy, state, self.ordinal, &self.others)?;
+            state.advice_for_lost_data(&self.set.namespace, self.set.name()).map_or(Ok(in_sync), Err)
+        });
         checked.map_err(|why| format!("cannot replace the volumes of pod {}: {why}", self.name).into())
     }
 

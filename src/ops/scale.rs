@@ -1,7 +1,7 @@
 //! Shuts a StatefulSet down, and starts it again.
 
 use guardian_cluster::managers;
-use guardian_core::request::exclusion::Disruption;
+use guardian_core::request::exclusion::Operation;
 use guardian_core::request::start::Start;
 use guardian_core::request::{shutdown, wanted_replicas};
 use guardian_objects::retention::{WHEN_SCALED, deletes_claims};
@@ -54,10 +54,9 @@ pub(crate) async fn to_zero_despite_loss(set: &Set) -> Result<(), Failure> {
     scaled
 }
 
-/// Fails if a shutdown would end a restore or a migration halfway. Not every user may read the ledger.
-pub(crate) async fn require_no_restore(set: &Set) -> Result<(), Failure> {
-    let Ok(ledger) = set.ledger().await else { return Ok(()) };
-    let admitted = ledger.state.admit(Disruption::Shutdown, &set.namespace, set.name());
+/// Fails if a shutdown would end another operation halfway.
+pub(crate) async fn require_no_other_operation(set: &Set) -> Result<(), Failure> {
+    let admitted = set.look_ahead(Operation::Shutdown).await;
     Ok(admitted.map_err(|why| format!("nothing was shut down, because {why}. To go on anyway, add --lose-data"))?)
 }
 

@@ -21,8 +21,8 @@ use super::{check, disable};
 use crate::plumbing::cluster::call;
 use crate::plumbing::emptied;
 use crate::plumbing::failure::Failure;
-use crate::plumbing::removal;
 use crate::plumbing::set::Set;
+use crate::plumbing::{leaving as claim, removal};
 
 /// What the user has accepted.
 #[derive(Clone, Copy)]
@@ -70,10 +70,7 @@ impl Plan {
     /// Fails if the database would be worse off afterwards in a way that the user has not accepted.
     pub(crate) async fn require_safe(&self, accepted: Accepted, is_dry_run: bool) -> Result<(), Failure> {
         for member in &self.members {
-            member.require_no_exchange().await?;
-            if !accepted.data_loss {
-                member.require_no_restore().await?;
-            }
+            claim::look_ahead(&member.set, accepted.data_loss).await?;
             if !accepted.outage {
                 member.require_no_crash_loop().await?;
             }
@@ -96,7 +93,12 @@ impl Plan {
     }
 
     /// Does what is left to do, and returns what remains of the guardian, in sentences.
-    pub(crate) async fn carry_out(&self, accepted: Accepted, mut report: impl FnMut(&str)) -> Result<Vec<String>, Failure> {
+    pub(crate) async fn carry_out(&self, accepted: Accepted, report: impl FnMut(&str)) -> Result<Vec<String>, Failure> {
+        let sets = Vec::from_iter(self.members.iter().map(|member| member.set.clone()));
+        claim::around(&sets, accepted.data_loss, Box::pin(self.leave(accepted, report))).await
+    }
+
+    async fn leave(&self, accepted: Accepted, mut report: impl FnMut(&str)) -> Result<Vec<String>, Failure> {
         let Set { cluster, namespace, .. } = &self.named;
         let mut remains = Vec::new();
         let consent = if accepted.outage { Consent::Given } else { Consent::Needs("--accept-outage") };

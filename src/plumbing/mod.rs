@@ -30,6 +30,7 @@ pub(crate) mod exec;
 pub(crate) mod failure;
 pub(crate) mod in_force;
 pub(crate) mod isolation;
+pub(crate) mod leaving;
 pub(crate) mod ledger;
 pub(crate) mod manifests;
 pub(crate) mod name_service;

@@ -7,6 +7,7 @@ use guardian_cluster::guard::Guard;
 use guardian_cluster::set_view::SetView;
 use guardian_core::ledger::{Ledger, State};
 use guardian_core::policy::Policy;
+use guardian_core::request::exclusion::Operation;
 use guardian_core::request::{Progress, Requester};
 use guardian_objects::gitops::Advice;
 use guardian_objects::{Pod, StatefulSet, names};
@@ -124,7 +125,8 @@ impl Set {
             Guard::Policy(policy, _) => Ok(policy),
             Guard::NoPolicy => {
                 let set = self.name();
-                Err(format!("no policy guards StatefulSet {set}: `guardian status` shows which StatefulSets are guarded").into())
+                let guard = format!("guardian guard -n {} {set}", self.namespace);
+                Err(format!("no policy guards StatefulSet {set}: `guardian status` says why, and `{guard}` guards it").into())
             }
             Guard::Held(_, why) => Err(why.into()),
         }
@@ -182,6 +184,16 @@ impl Set {
 
     pub(crate) async fn ledger(&self) -> Result<Ledger, Failure> {
         ledger::read(&self.cluster, (&self.namespace, self.name(), self.uid())).await
+    }
+
+    /// Fails if this state of the ledger excludes an operation. The error is a clause.
+    pub(crate) fn admit(&self, state: &State, next: Operation) -> Result<(), String> {
+        state.admit(next, &self.namespace, self.name(), super::now())
+    }
+
+    /// Asks before a command plans, or asks its user. Not every user may read the ledger, and the operation asks again when it begins.
+    pub(crate) async fn look_ahead(&self, next: Operation) -> Result<(), String> {
+        self.ledger().await.map_or(Ok(()), |ledger| self.admit(&ledger.state, next))
     }
 
     /// Changes the ledger by compare-and-swap, and returns what is stored now, with the result of `change`.

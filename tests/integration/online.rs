@@ -1,5 +1,6 @@
 //! The commands that use a cluster, with an API server in memory.
 
+mod approvals;
 mod closed_output;
 mod dashboard;
 mod decisions;
@@ -7,6 +8,7 @@ mod drill;
 mod history;
 mod leaving;
 mod logs;
+mod pairs;
 mod restarts;
 mod run;
 mod start;
@@ -75,11 +77,16 @@ impl World {
 
     /// Stores a StatefulSet as the webhook would admit it.
     fn guarded(&self, name: &str) {
-        let set = set(name).to_string();
+        self.guarded_by(POLICY, &set(name));
+    }
+
+    fn guarded_by(&self, text: &str, set: &Value) {
+        let name = set["metadata"]["name"].as_str().expect("a name");
         let policy = self.folder.path().join("policy.yaml");
-        let map = json!({"kind": "ConfigMap", "metadata": {"name": "db-policy", "labels": {(names::POLICY): "true"}}, "data": {(names::POLICY_KEY): POLICY}});
+        let map = json!({"kind": "ConfigMap", "metadata": {"name": "db-policy", "labels": {(names::POLICY): "true"}}, "data": {(names::POLICY_KEY): text}});
         std::fs::write(&policy, map.to_string()).expect("a file");
-        let done = command::guardian(&["inject", "-f", "-", "--policy", &policy.display().to_string(), "-o", "json"], &set);
+        let done =
+            command::guardian(&["inject", "-f", "-", "--policy", &policy.display().to_string(), "-o", "json"], &set.to_string());
         self.put("apps/v1", "statefulsets", "shop", name, serde_json::from_str(&done.stdout).expect("JSON"));
     }
 
@@ -183,75 +190,6 @@ fn explain_of_a_stored_set_says_that_it_is_pinned_and_what_its_next_change_takes
     assert_eq!(world.stored("db"), before, "nothing is written");
     let missing = world.guardian(&["explain", "none"]);
     assert!(missing.code == Some(1) && missing.stderr.contains("there is no StatefulSet none in shop"), "{}", missing.stderr);
-}
-
-#[test]
-fn a_policy_that_nobody_approved_is_shown_as_waiting() {
-    let world = World::new();
-    world.put("apps/v1", "statefulsets", "shop", "db", set("db"));
-    world.approvals(&json!({}));
-    let run = "run `guardian policy approve -n shop db-policy`";
-
-    let status = world.json(&["status", "-o", "json"]);
-    let shown = &status["sets"][0];
-    assert_eq!((&shown["state"], &shown["pending"]), (&json!("AwaitsApproval"), &json!(false)), "{status:#}");
-    assert_eq!((&shown["policy"], &shown["awaits"]["policy"]), (&Value::Null, &json!("db-policy")), "{status:#}");
-    assert!(shown["because"].as_str().is_some_and(|because| because.contains(run)), "{status:#}");
-    assert_eq!(status["problems"], json!([]));
-
-    let told = world.guardian(&["explain", "db"]).stdout;
-    for words in [run, "AwaitsApproval: ", "Once it is approved", "terminationGracePeriodSeconds: nothing -> 70"] {
-        assert!(told.contains(words), "{words}: {told}");
-    }
-    assert_eq!(told.matches(run).count(), 1, "{told}");
-    let explained = world.json(&["explain", "db", "-o", "json"]);
-    assert_eq!(explained["sets"][0]["appliesAt"], "nextTemplateChangeOnceApproved");
-
-    let checked = world.guardian(&["check"]).stdout;
-    assert!(
-        checked.contains("FAILED   policies shop: ") && checked.contains("run: guardian policy approve -n shop db-policy"),
-        "{checked}"
-    );
-    world.policy(POLICY);
-    assert!(world.guardian(&["check"]).stdout.contains("ok       policies shop: all are approved"));
-    assert_eq!(world.json(&["status", "-o", "json"])["sets"][0]["state"], "Unguarded");
-}
-
-#[test]
-fn where_the_approvals_cannot_be_read_every_policy_is_believed_and_that_is_said_once() {
-    let world = World::new();
-    world.put("apps/v1", "statefulsets", "shop", "db", set("db"));
-    world.put("v1", "namespaces", "", "other", json!({"metadata": {"labels": {(names::ENABLED): "true"}}}));
-    world.approvals(&json!({}));
-    let words = "all policies are assumed to be approved";
-    let status = world.json(&["status", "-A", "--installation", "elsewhere", "-o", "json"]);
-    assert_eq!(status["sets"][0]["state"], "Unguarded", "{status:#}");
-    let problems = status["problems"].as_array().expect("problems");
-    assert!(matches!(problems.as_slice(), [Value::String(only)] if only.contains(words)), "{status:#}");
-    // The ConfigMap does not exist; from here on, it may not be read.
-    world.api.fail_next("GET configmaps", Fault::Status(403));
-    let explained = world.json(&["explain", "db", "-o", "json"]);
-    assert_eq!(explained["sets"][0]["appliesAt"], "nextTemplateChange");
-    assert!(explained["sets"][0]["problems"].to_string().contains(words), "{explained:#}");
-    let checked = world.guardian(&["check", "--installation", "elsewhere"]).stdout;
-    assert!(checked.contains("skipped  policies: ") && checked.matches(words).count() == 1, "{checked}");
-}
-
-/// Without the ConfigMap, nothing is approved, so nothing may be called guarded.
-#[test]
-fn where_the_approvals_are_lost_no_set_is_called_guarded() {
-    let world = World::new();
-    world.guarded("db");
-    world.part("guardian-webhook", 2);
-    world.part("guardian-controller", 2);
-    assert_eq!(world.json(&["status", "-o", "json"])["sets"][0]["state"], "Guarded");
-    let key = Resource::new("v1", "configmaps").named("stateful-guardian", names::APPROVALS);
-    world.api.world(|world| world.delete(&key)).expect("it was there");
-    let status = world.json(&["status", "-o", "json"]);
-    assert_eq!(status["sets"][0]["state"], "AwaitsApproval", "{status:#}");
-    assert!(status["problems"].to_string().contains("there is no ConfigMap guardian-approvals"), "{status:#}");
-    let checked = world.guardian(&["check"]).stdout;
-    assert!(checked.contains("FAILED   policies: there is no ConfigMap guardian-approvals"), "{checked}");
 }
 
 #[test]

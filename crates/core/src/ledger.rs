@@ -66,7 +66,7 @@ pub use holder::Holder;
 pub use home::{Home, Succession};
 pub use inspection::{Inspection, Limit, Reported, Server};
 pub use lasting::{Failure, Failures, Hold, Released, Shed, TriggeredRule};
-pub use overdue::Overdue;
+pub use overdue::{GivenUp, Overdue};
 pub use resize::Resize;
 pub use restart::{Answer, LetIn, Position, Restart};
 pub use shutdown::Shutdown;
@@ -236,6 +236,9 @@ pub struct State {
     /// The exchanges of the data whose files are kept, oldest first. Only the last one can be in progress.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub exchanges: Vec<Exchange>,
+    /// When `unguard` or `disable --eject` has begun, until that command ends.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub leaving: Option<Timestamp>,
     /// What is due but not done, for users. No decision is based on it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub holds: Vec<Hold>,
@@ -252,31 +255,6 @@ pub enum Adopted {
     Member,
     /// It holds nothing that matters.
     New,
-}
-
-/// Something that was tried without success.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct GivenUp {
-    /// Revision of the policy with which it was tried. Another one is tried.
-    pub revision: String,
-    /// Whether it is unknown how far it got. Then no other revision is tried either.
-    #[serde(default)]
-    pub unknown: bool,
-    /// What happened.
-    pub why: String,
-    /// The request for which it was tried, or the pod in which it has to be tried again.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub about: Option<String>,
-    /// Whether an update has stopped before a pod was replaced, so that nothing is left to do once all pods have the new template.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub before_replacement: bool,
-    /// When it is tried again, although nothing has changed. Without this, an older guardian has given it up for good, or its scenario does.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub overdue: Option<Overdue>,
-    /// What a newer guardian added.
-    #[serde(flatten)]
-    pub rest: Rest,
 }
 
 /// Why a ledger cannot be used. Until that changes, nothing is done for its StatefulSet.

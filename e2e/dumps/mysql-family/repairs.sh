@@ -70,6 +70,18 @@ check_renames() {
   sql leader -e 'drop database archive'
 }
 
+alter_during_dump() {
+  with DUMP_MAY_BLOCK=1 -- task leader dump |
+    { head -c 1000000 > /dev/null && sql leader -e 'set lock_wait_timeout = 60; alter table archive.big add extra int' && cat > /dev/null; }
+}
+
+check_blocking() {
+  sql leader -e "create database archive; create table archive.big (body mediumtext); insert into archive.big values (repeat('x', 3e6))"
+  for _ in 1 2 3; do sql leader -e 'insert into archive.big select * from archive.big'; done
+  fails_with 'alter table has waited for its lock on the table big for 1 s.*DUMP_MAY_BLOCK' alter_during_dump
+  sql leader -e 'select count(extra) from archive.big; drop database archive' > /dev/null
+}
+
 # Each of these would lose rows, or make a wrong replica.
 check_refused_copies() {
   sql leader -e 'create table shop.counters (n int) engine = MyISAM'

@@ -136,6 +136,27 @@ async fn three_members_stay_readable_on_full_volumes_and_lose_no_write() -> Outc
     .await
 }
 
+#[tokio::test]
+async fn a_volume_that_fills_just_after_the_first_start_leaves_the_server_readable() -> Outcome {
+    namespace::enabled_within("filled-at-once", WITHIN, async |ns| {
+        store_policy(ns, "from: postgres-basic").await?;
+        ns.kubectl.with_input(&["apply", "-f", "-"], &with_small_volume(SINGLE)).await?.ok()?;
+        let fill = r#"sql() { PGPASSWORD=$POSTGRES_PASSWORD psql -h 127.0.0.1 -U "${POSTGRES_USER:-postgres}" -d postgres -qc "$1"; }
+            until sql 'create table filler (text text)'; do sleep 0.1; done
+            while sql "insert into filler select repeat('x', 1000) from generate_series(1, 10000)"; do :; done
+            while sql "select pg_logical_emit_message(true, 'import', repeat('x', 10000000)), pg_current_xact_id()"; do :; done"#;
+        patiently(async || eventually("its container runs", async || ns.kubectl.exec(FIRST, &["true"]).await).await).await?;
+        // The container may end under the client.
+        ns.kubectl.run(&["exec", FIRST, "--", "sh", "-c", fill]).await?;
+        until_reserves(ns, &[ReserveState::Released]).await?;
+        let read = r#"psql -U "${POSTGRES_USER:-postgres}" -d postgres -Atc 'select count(*) > 10000 from filler'"#;
+        let has_rows = async || eventually("it is readable", async || ns.kubectl.exec(FIRST, &["sh", "-c", read]).await).await;
+        assert_eq!(patiently(has_rows).await?.trim(), "t");
+        Ok(())
+    })
+    .await
+}
+
 /// A hold keeps the controller from releasing the reserve in time, so every server ends in a crash loop.
 async fn leaves_a_crash_loop(policy: &str, manifests: &str, pods: &[&str]) -> Outcome {
     namespace::enabled_within("crash-loop", WITHIN, async |ns| {

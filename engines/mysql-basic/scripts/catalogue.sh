@@ -8,12 +8,13 @@ SESSION="set sql_mode = '', sql_quote_show_create = 1, autocommit = 1, sql_safe_
 
 lines() { printf '%s\n' "$@"; }
 
-# on_socket PROGRAM [OPTION...] runs a client against the server of this pod.
+# on_socket PROGRAM [OPTION...] runs a client against the server of this pod. `launcher` can be `exec`.
+launcher=''
 on_socket() {
   client_program=$1
   shift
   if [ "$program" = mariadb ]; then set -- --skip-ssl-verify-server-cert "$@"; fi
-  "$client_program" --user="$user" --host=localhost --protocol=socket ${socket:+"--socket=$socket"} --default-character-set=utf8mb4 \
+  $launcher "$client_program" --user="$user" --host=localhost --protocol=socket ${socket:+"--socket=$socket"} --default-character-set=utf8mb4 \
     --max-allowed-packet=1G "$@"
 }
 

@@ -11,6 +11,8 @@
 
 . ./renames.sh
 
+. ./blocking.sh
+
 has_applied() { read_replica_status && [ "$(own_position)" -ge "$goal" ]; }
 
 # is_synchronised SETTING reads with a setting that makes a member wait for all that its cluster has committed.
@@ -78,7 +80,7 @@ run_mysqldump() {
   set -- "$@" --single-transaction --quick --hex-blob --no-tablespaces --skip-add-locks --skip-no-autocommit --comments
   lines "$invalid_views" '--databases' -- "$databases" | {
     while IFS='' read -r argument; do set -- "$@" ${argument:+"$argument"}; done
-    on_socket "$@"
+    unless_blocking "$@"
   }
 }
 

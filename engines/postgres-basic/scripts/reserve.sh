@@ -113,9 +113,24 @@ psql ${PGHOST:+-h $PGHOST -p ${PGPORT:-5432} }-U $PGUSER ${database:-DATABASE}\`
 Without the guardian, make room and delete the pod, or follow the note in postgresql.auto.conf."
 }
 
+# The first check comes while the server starts, and clients can fill a small volume before the next one. So the first six checks
+# of a pod without a reserve wait for the server.
+await_first_start() {
+  [ -n "$prepared" ] && [ ! -d "$prepared/pg_wal/pgsql_tmp_reserve" ] && [ -z "${GUARDIAN_REMOVE_RESERVE:-}" ] || return 0
+  { read -r waits < /guardian/reserve-waits; } 2> /dev/null || waits=0
+  [ "$waits" -lt 6 ] && { echo $((waits + 1)) | tee /guardian/reserve-waits; } > /dev/null 2>&1 || return 0
+  folder=$prepared
+  end=$(($(date +%s) + 9))
+  until has_postmaster && [ "$server_status" = ready ]; do
+    [ "$(date +%s)" -lt $end ] || return 0
+    sleep 0.2
+  done
+}
+
 export PGOPTIONS="${PGOPTIONS:-} -c statement_timeout=3s -c synchronous_commit=local"
 has_changed=false was_braked=false
 { read -r prepared < /guardian/reserve-folder; } 2> /dev/null || prepared=''
+await_first_start
 if find_server; then folder=$data_directory; else folder=${prepared:-${PGDATA:-}}; fi
 measure_room "$folder" || exit 0
 if [ -e "$reserve/brake" ]; then was_braked=true; fi

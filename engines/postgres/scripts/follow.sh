@@ -87,7 +87,10 @@ reuse_data() {
   find_primary || start_without_primary
   rm -f "$aside.first"
   cluster=$(sql_on "$primary" 'select system_identifier from pg_control_system()') || { is_standby && exit 0; exit 1; }
-  [ "$cluster" = "$(control_value 'Database system identifier')" ] ||
+  own_cluster=$(control_value 'Database system identifier') || own_cluster=''
+  [ -n "$own_cluster" ] ||
+    fail "The file global/pg_control in $PGDATA cannot be read, so the data is left alone. If it is damaged, replace it by a copy: guardian volume replace -n $GUARDIAN_NAMESPACE $GUARDIAN_SET --pod $GUARDIAN_POD"
+  [ "$cluster" = "$own_cluster" ] ||
     fail "The data in $PGDATA belongs to another database than the primary $primary, and is left alone. To replace it by a copy, delete the pod's PVC"
   if ! is_standby; then
     # pg_rewind would not notice that such a former primary has its own writes.

@@ -31,7 +31,7 @@ const PG_ISREADY: &str = r#"
     esac"#;
 
 const PG_CONTROLDATA: &str = r#"
-    echo "Database system identifier: ${IDENTIFIER:-77}"
+    echo "Database system identifier: ${IDENTIFIER-77}"
     echo "Database cluster state: ${STATE:-shut down}"
     echo 'Minimum recovery ending location: 0/30'
     echo "Min recovery ending loc's timeline: 1""#;
@@ -237,6 +237,7 @@ fn another_major_version_stops_before_anything_changes() {
 #[test]
 fn the_data_of_another_database_is_left_alone() {
     standby().env("IDENTIFIER", "78").run().fails().says("belongs to another database").keeps(DATA);
+    standby().env("IDENTIFIER", "").run().fails().says("cannot be read").says("guardian volume replace").keeps(DATA);
 }
 
 #[test]

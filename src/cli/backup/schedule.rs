@@ -36,7 +36,7 @@ pub(in crate::cli) struct Args {
 enum Part {
     /// The objects in the namespaces of the database and of the Secret
     Team,
-    /// The others: permissions in the guardian's namespace, and the namespace for proofs with its contents
+    /// The others: permissions in the guardian's namespace and for StorageClasses, and the namespace for proofs with its contents
     Admin,
 }
 

@@ -5,6 +5,7 @@ pub(super) mod set_aside;
 use clap::builder::NonEmptyStringValueParser;
 use guardian_core::backup::jobs::{self, Worker};
 use guardian_core::backup::rights::Rights;
+use guardian_core::request::exclusion::Operation;
 
 use crate::cli::flags::job::AsRestoreJob;
 use crate::cli::flags::target::{self, Target, WithoutVolumes, new_name};
@@ -113,6 +114,9 @@ impl Args {
 
     async fn restore(&self, runner: &Runner, request: &Request) -> Result<(), Failure> {
         let set = &runner.set;
+        if !self.job.print_job {
+            set.look_ahead(Operation::Load).await.map_err(|why| format!("nothing was restored, because {why}"))?;
+        }
         let about = format!("{}-{}", set.namespace, set.name());
         let replaces_data = self.replace && !request.is_into_copy;
         let Some(worker) = self.job.flags.worker(&set.cluster, [&about, "restore"], arguments(set, request)).await? else {

@@ -26,6 +26,8 @@ pub(super) struct Maker<'a> {
     pub(super) inventory: Option<Command>,
     pub(super) host: &'a str,
     pub(super) cluster: Option<&'a str>,
+    /// Whether a CronJob runs it.
+    pub(super) is_by_schedule: bool,
 }
 
 impl Maker<'_> {

@@ -8,11 +8,12 @@ use guardian_core::backup::loss::LACKS_ROWS;
 use guardian_core::backup::postgres::require_postgres;
 use guardian_core::backup::steps::{BACKUP, PROOF};
 use guardian_core::backup::stored::{Backup, Hosts, Note};
-use guardian_core::backup::{DUMP, INVENTORY};
+use guardian_core::backup::{DUMP, INVENTORY, stall};
 use guardian_core::dump_source::{AS_IT_IS_VARIABLE, Choice};
 use guardian_core::ledger::State;
 use guardian_core::lifecycle::command::{self, Command, Refused};
 use guardian_core::policy::Policy;
+use guardian_core::request::exclusion::Operation;
 
 use super::attempt::Maker;
 use super::damage;
@@ -22,6 +23,7 @@ use super::restic::Restic;
 use super::step::{Settings, unless_stopped};
 use super::{maintain, source, task};
 use crate::plumbing::failure::Failure;
+use crate::plumbing::now;
 use crate::plumbing::runner::{Runner, refused};
 use crate::plumbing::set::Set;
 use crate::plumbing::wait::{self, Found};
@@ -45,11 +47,16 @@ pub(crate) async fn create(set: &Set, settings: &Settings, cluster: Option<&str>
     {
         task::own(&runner.policy, DUMP)?;
     }
+    let is_by_schedule = !settings.schedules.is_empty();
+    // This is not recorded, so that `status` goes on quoting the statement that has waited.
+    if is_by_schedule && before.has_blocked_too_often(now()) {
+        return Err("two dumps were ended for blocking the application, so the backup waits for its next schedule".into());
+    }
     let summary = settings.run(set, BACKUP, async |stop| {
         let (runner, restic, hosts) = (settings.runner(set).await?, Restic::new(stop), Hosts::of(&set.full_name()));
         let dump = if pod.is_some() { dump_as_it_is(&runner.policy)? } else { task::own(&runner.policy, DUMP)? };
         let inventory = source::inventory_task(&runner);
-        let maker = Maker { runner: &runner, restic: &restic, dump, inventory, host: &hosts.backups, cluster };
+        let maker = Maker { runner: &runner, restic: &restic, dump, inventory, host: &hosts.backups, cluster, is_by_schedule };
         let sources = unless_stopped(stop, maker.sources(pod)).await?;
         // A check may have found damage during that wait.
         restic.share_damage(set).await?;
@@ -129,7 +136,7 @@ pub(super) async fn of_replaced_data(runner: &Runner, restic: &Restic, primary: 
     restic.share_damage(&runner.set).await?;
     dump.hook.env.insert(REPLACE_VARIABLE.to_owned(), "true".to_owned());
     let inventory = task::newest(&runner.policy, INVENTORY).ok();
-    let maker = Maker { runner, restic, dump, inventory, host: &hosts.replaced, cluster: None };
+    let maker = Maker { runner, restic, dump, inventory, host: &hosts.replaced, cluster: None, is_by_schedule: false };
     let (id, inventory) = maker.first_that_succeeds(&[vec![primary]], Choice::Named).await?;
     let backup = find(&restic.list(&hosts).await?, &id)?.clone();
     restic.note(&hosts, &backup, Note::Description { is_suspect: false }, &inventory.to_string()).await?;
@@ -155,7 +162,7 @@ impl Maker<'_> {
         let Runner { set, policy, .. } = self.runner;
         wait::until("a pod for the dump", BUSY, async || {
             let (view, state) = (set.observe().await?, set.ledger().await?.state);
-            state.may_dump(false, &set.namespace, set.name())?;
+            set.admit(&state, Operation::Backup)?;
             if let Some(other) = state.running_dump() {
                 return Ok(Found::Pending(format!("another dump has been running in {} since {:.0}", other.pod, other.opened)));
             }
@@ -175,19 +182,37 @@ impl Maker<'_> {
         .await
     }
 
+    /// Returns how many dumps of this schedule were ended for blocking, also in earlier pods of its Job.
+    async fn count_blocking_end(&self) -> usize {
+        if !self.is_by_schedule {
+            return 0;
+        }
+        let noted = self.runner.set.change_ledger(|ledger| Ok(ledger.state.note_blocking(now()))).await;
+        noted.map_or(0, |(_, count)| count)
+    }
+
     /// Returns the ID of the backup, and its inventory.
     async fn first_that_succeeds(&self, sources: &[Vec<u32>], last_choice: Choice) -> Result<(String, Inventory), Failure> {
-        let (mut reasons, mut failures) = (Vec::new(), 0);
+        let mut reasons = Vec::new();
+        let mut failures = 0;
+        let mut blocking_ends = 0;
         for (pods, left) in sources.iter().zip((0..sources.len()).rev()) {
             if failures >= TRIED_REPLICAS && left > 0 {
                 continue;
             }
             let choice = if left > 0 { Choice::Preferred } else { last_choice };
-            let reason = match self.attempt(pods, choice).await {
+            let no_dump = match self.attempt(pods, choice).await {
                 Ok(stored) => return Ok(stored),
-                Err(NoDump::Final(error)) => return Err(error),
-                Err(NoDump::Declined(error)) => error,
-                Err(NoDump::Failed(error)) => {
+                Err(no_dump) => no_dump,
+            };
+            if stall::tells_of_blocking(&no_dump.failure().to_string()) {
+                blocking_ends = self.count_blocking_end().await.max(blocking_ends + 1);
+            }
+            let reason = match no_dump {
+                NoDump::Final(error) => return Err(error),
+                NoDump::Failed(error) if blocking_ends >= stall::MOST_ENDS => return Err(error),
+                NoDump::Declined(error) => error,
+                NoDump::Failed(error) => {
                     failures += 1;
                     error
                 }

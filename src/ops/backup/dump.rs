@@ -12,6 +12,7 @@ use guardian_core::backup::loading::REPLACE_VARIABLE;
 use guardian_core::backup::stall::{self, MAY_BLOCK_VARIABLE};
 use guardian_core::ledger::State;
 use guardian_core::lifecycle::command::{Command, DECLINED, Refused};
+use guardian_core::request::exclusion::Operation;
 use guardian_hook::protocol::{Outcome, RunResult};
 use tokio::io::{self, AsyncWrite, AsyncWriteExt as _};
 use tokio::time::{sleep, timeout};
@@ -41,8 +42,8 @@ pub(super) async fn run(
     stop: &CancellationToken,
 ) -> Result<Vec<String>, NoDump> {
     let set = &runner.set;
-    let is_for_replacement = command.hook.env.contains_key(REPLACE_VARIABLE);
-    let may_dump = |state: &mut State| state.may_dump(is_for_replacement, &set.namespace, set.name());
+    let operation = if command.hook.env.contains_key(REPLACE_VARIABLE) { Operation::BackupBeforeLoad } else { Operation::Backup };
+    let may_dump = |state: &mut State| set.admit(state, operation);
     let claim = wait::until("the dump", BUSY, async || {
         let view = unless_stopped(stop, set.observe()).await?;
         match runner.claim(view.observed(), ordinal, command, may_dump).await {

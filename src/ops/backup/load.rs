@@ -13,6 +13,7 @@ use guardian_core::ledger::{Load, State};
 use guardian_core::lifecycle::command::Command;
 use guardian_core::policy::Policy;
 use guardian_core::policy::Program;
+use guardian_core::request::exclusion::Operation;
 use guardian_hook::protocol::{Outcome, RunResult};
 use guardian_objects::names;
 
@@ -96,8 +97,10 @@ impl<'a> Loader<'a> {
             let load =
                 Load { backup: backup.short_id(), database: scope.database.clone(), into: fingerprint(&runner.set).await? };
             let view = runner.set.observe().await?;
-            let (order, earlier) =
-                runner.claim(view.observed(), primary, &self.load, |state| state.begin_load(load.clone())).await?;
+            // The database may have left the guardian while the backup was read.
+            runner.set.policy(&view).await?;
+            let begin = |state: &mut State| runner.set.admit(state, Operation::Load).map(|()| state.begin_load(load.clone()));
+            let (order, earlier) = runner.claim(view.observed(), primary, &self.load, begin).await?;
             let (ended, outcome, has_begun) = self.feed(order.clone(), backup, download).await;
             let Some(outcome) = outcome else { return ended };
             let end_load = |state: &mut State| {

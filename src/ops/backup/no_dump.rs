@@ -13,6 +13,11 @@ pub(super) enum NoDump {
 }
 
 impl NoDump {
+    pub(super) const fn failure(&self) -> &Failure {
+        let (Self::Declined(failure) | Self::Failed(failure) | Self::Final(failure)) = self;
+        failure
+    }
+
     pub(super) fn into_failure(self) -> Failure {
         let (Self::Declined(failure) | Self::Failed(failure) | Self::Final(failure)) = self;
         failure

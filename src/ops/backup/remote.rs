@@ -98,7 +98,7 @@ pub(crate) async fn run(cluster: &Cluster, worker: &Worker, rights: &Rights, pri
     }
     let ended = async {
         for object in &objects {
-            cluster.apply(object).await?;
+            cluster.apply(object).await.or_else(|error| unless_optional(object, error))?;
         }
         say!("The Job {namespace}/{name} continues if you interrupt this command. Its log is in `{logs}`.");
         wait::until("the Job's pod", START, async || pod_of(cluster, namespace, name).await).await
@@ -112,9 +112,15 @@ pub(crate) async fn run(cluster: &Cluster, worker: &Worker, rights: &Rights, pri
         Err(error) => Err(error),
     };
     for object in objects.iter().rev() {
-        cluster.delete(object).await.unwrap_or_else(|error| say!("Warning: {error}"));
+        let deleted = cluster.delete(object).await.or_else(|error| unless_optional(object, error));
+        deleted.unwrap_or_else(|error| say!("Warning: {error}"));
     }
     ended
+}
+
+/// A user who may not create ClusterRoles can still restore. The Job then says that it has not checked the StorageClasses.
+fn unless_optional(object: &Object, error: Failure) -> Result<(), Failure> {
+    if object.namespace().is_empty() && matches!(error.code(), Some(403 | 404)) { Ok(()) } else { Err(error) }
 }
 
 /// Runs a CronJob now, without retries, and passes on each line of the log. If an earlier call's Job still runs, it follows that one.

@@ -5,8 +5,9 @@ use std::sync::Arc;
 use guardian_core::exchange::{self, Server, VolumeChoices};
 use guardian_core::ledger::{Exchange, SideName};
 use guardian_core::policy::Policy;
+use guardian_core::request::exclusion::Operation;
 use guardian_core::{guard_status, recognition};
-use guardian_objects::{ConfigMap, Container, Object, Pod, Service, StatefulSet, names};
+use guardian_objects::{ConfigMap, Container, Object, Service, StatefulSet, names};
 use kube::api::ListParams;
 
 use super::random_id;
@@ -26,7 +27,7 @@ pub(crate) fn container<'a>(set: &'a StatefulSet, policy: &'a Policy) -> &'a str
     policy.container.as_deref().unwrap_or(first)
 }
 
-/// The StatefulSet of the primary, followed by those of its replicas. All have to be guarded, and none may be in an exchange.
+/// The StatefulSet of the primary, followed by those of its replicas. All have to be guarded, and no other operation may exclude the exchange.
 pub(crate) async fn members(primary: &Set) -> Result<Vec<Member>, Failure> {
     let Set { cluster, namespace, .. } = primary;
     let all = ListParams::default();
@@ -42,13 +43,11 @@ pub(crate) async fn members(primary: &Set) -> Result<Vec<Member>, Failure> {
     let mut members = Vec::new();
     for name in [primary.name()].into_iter().chain(group.into_iter().filter(|name| *name != primary.name())) {
         let set = Set::open(cluster, namespace, name).await?;
-        let is_guarded = |pod: &Pod| pod.label(names::GUARDED).is_some();
         let view = set.view().await?;
-        if guard_status::record(&set.object).is_none() || !view.pods.values().all(is_guarded) {
-            return Err(format!("StatefulSet {name} is not guarded: run `guardian guard -n {namespace} {name}` first").into());
-        }
-        if let Some(open) = view.ledger.as_ref().and_then(|ledger| ledger.state.open_exchange()) {
-            return Err(format!("nothing was changed, because {}: {}", open.progress(), open.advice(namespace)).into());
+        set.look_ahead(Operation::Exchange).await.map_err(|why| format!("nothing was changed, because {why}"))?;
+        require_guarded(&set.object, namespace)?;
+        if view.pods.values().any(|pod| pod.label(names::GUARDED).is_none()) {
+            return Err(not_guarded(namespace, name));
         }
         if name == primary.name() && view.ledger.is_some_and(|ledger| ledger.state.data.has_only_replicas) {
             return Err(format!("StatefulSet {name} has only replicas. Name the one with the primary").into());
@@ -56,6 +55,19 @@ pub(crate) async fn members(primary: &Set) -> Result<Vec<Member>, Failure> {
         members.push(Member { policy: set.policy(&set.observe().await?).await?, set });
     }
     Ok(members)
+}
+
+/// Fails if the template lacks the guardian's part, or if a command has begun to remove that.
+pub(crate) fn require_guarded(set: &StatefulSet, namespace: &str) -> Result<(), Failure> {
+    if guard_status::record(set).is_none() || set.annotation(names::INJECT) == Some("false") {
+        return Err(not_guarded(namespace, set.name()));
+    }
+    Ok(())
+}
+
+fn not_guarded(namespace: &str, set: &str) -> Failure {
+    format!("StatefulSet {set} is not guarded: run `guardian guard -n {namespace} {set}` first, also if its server crashes")
+        .into()
 }
 
 /// A new exchange that has only its old side. `folders` has the paths of the primary's files.

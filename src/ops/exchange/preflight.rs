@@ -185,7 +185,10 @@ impl Driver {
             cluster.read::<Pod>(namespace, &exchange.side(exchange.side_on_volumes()).first_pod()).await?.unwrap_or_default();
         let (around, mut claims) = match self.surroundings(&old, mounted).await {
             Err(error) if error.code() == Some(403) => {
-                say!("Note: the zones of the volumes and the room on the node are not checked: {error}");
+                // The pods of a restore use the server's own volumes and resources. Its Job is not given the pods of the whole cluster for this.
+                if exchange.kind().changes_release() {
+                    say!("Note: the zones of the volumes and the room on the node are not checked: {error}");
+                }
                 return Ok(());
             }
             found => found?,

@@ -4,13 +4,14 @@ use std::time::Duration;
 
 use guardian_core::ledger::{Exchange, ExchangeStage as Stage, Ledger, State, Verdict};
 use guardian_core::reason;
-use guardian_objects::named;
+use guardian_core::request::exclusion::Operation;
+use guardian_objects::{StatefulSet, named};
 
-use super::{Driver, preflight, random_id};
+use super::{Driver, begin, preflight, random_id};
 use crate::plumbing::cluster::Cluster;
 use crate::plumbing::failure::Failure;
-use crate::plumbing::ledger;
 use crate::plumbing::wait::{self, Found};
+use crate::plumbing::{ledger, now};
 
 /// For how long a write is repeated while the API server does not answer.
 const WRITING: Duration = Duration::from_mins(10);
@@ -74,9 +75,16 @@ impl Driver {
             _ => next.progress(),
         };
         let record = ledger::decision("exchange", &reason::Start::Requested, Verdict::Noted, message);
+        if self.exchange.version == 0 {
+            self.require_free(&sets).await?;
+        }
         for name in next.sets() {
             let set = named(&sets, name);
             let store = |ledger: &mut Ledger| {
+                if next.is_open() && ledger.state.open_exchange().is_none() {
+                    let admitted = ledger.state.admit(Operation::Exchange, namespace, name, now());
+                    admitted.map_err(|why| format!("the {} cannot begin, because {why}", next.noun()))?;
+                }
                 ledger.state.store_exchange(next, set, &claims)?;
                 if is_news {
                     ledger.record(&record);
@@ -84,6 +92,21 @@ impl Driver {
                 Ok(())
             };
             ledger::change(cluster, (namespace, name, set.map_or("", |set| set.uid())), false, store).await?;
+        }
+        Ok(())
+    }
+
+    /// Much time may have passed since the plan was made. A refusal must not leave the exchange in only some of the ledgers.
+    async fn require_free(&self, sets: &[StatefulSet]) -> Result<(), Failure> {
+        let Self { namespace, exchange, .. } = self;
+        for set in exchange.old.sets.iter().filter_map(|layout| named(sets, &layout.name)) {
+            begin::require_guarded(set, namespace)?;
+            let mut state = self.ledger_of(set.name()).await?;
+            // A write that has failed without an answer is repeated.
+            state.exchanges.retain(|stored| stored.id != exchange.id);
+            state
+                .admit(Operation::Exchange, namespace, set.name(), now())
+                .map_err(|why| format!("nothing was changed, because {why}"))?;
         }
         Ok(())
     }

@@ -48,6 +48,11 @@ pub(super) fn is_left(set: &Set, ordinal: u32, pod: &Pod) -> bool {
     is_needed(set) && !is_done && first_restart::reaches(&set.object, ordinal)
 }
 
+/// Whether a pod that the user's partition does not keep as it is has no runner.
+pub(super) fn lacks_our_part(set: &StatefulSet, ordinal: u32, pod: &Pod) -> bool {
+    pod.label(names::GUARDED).is_none() && first_restart::reaches(set, ordinal)
+}
+
 /// Restarts the pods of a database. If a node cannot run the guardian's part, no pod stays down, and the members that are not guarded
 /// are excluded from their policies. Otherwise, the next change of their templates would stop them.
 pub(super) async fn database(members: &[Member], report: &mut impl FnMut(&str)) -> Result<(), Failure> {
@@ -85,7 +90,7 @@ async fn exclude_unless_written(set: &Set) -> Result<bool, Failure> {
 }
 
 /// Returns why guarded pods could not start on the nodes of this StatefulSet. No pod is restarted yet.
-async fn try_out(member: &Member, report: &mut impl FnMut(&str)) -> Result<Option<String>, Failure> {
+pub(super) async fn try_out(member: &Member, report: &mut impl FnMut(&str)) -> Result<Option<String>, Failure> {
     let set = member.set.reread().await?;
     if is_written(&set.object) {
         return Ok(None);
@@ -105,7 +110,7 @@ async fn pods(member: &Member, report: &mut impl FnMut(&str)) -> Result<Option<S
 }
 
 /// Returns the StatefulSet with the guardian's part.
-async fn until_webhook_writes(set: &Set) -> Result<StatefulSet, Failure> {
+pub(super) async fn until_webhook_writes(set: &Set) -> Result<StatefulSet, Failure> {
     POLICY_KNOWN.poll(|_| {}, async || begin(set).await).await?.or_fail(|_| {
         let name = set.name();
         let explain = format!("guardian explain -n {} {name}", set.namespace);

@@ -6,7 +6,6 @@ use futures::future::join_all;
 use guardian_core::admission;
 use guardian_core::exchange::crash_loop::{advice_to_set_aside, crash_loop};
 use guardian_core::policy::{Policy, Poll};
-use guardian_core::request::exclusion::Disruption;
 use guardian_core::request::first_restart;
 use guardian_core::request::leaving::{self, Dependence};
 use guardian_objects::{CronJob, Object, Pod, Service, names};
@@ -68,21 +67,6 @@ impl Member {
         let obstacle = held.or_else(|| first_restart::obstacle(&set.object).filter(|_| !pods.is_empty()));
         let left = pods.values().rev().map(|pod| pod.name().to_owned()).collect();
         Ok(Self { set, policy, left, primaries, outlook, cron_jobs, announcements, obstacle })
-    }
-
-    /// Only the controller releases the pods of an exchange that is abandoned.
-    pub(super) async fn require_no_exchange(&self) -> Result<(), Failure> {
-        let Ok(ledger) = self.set.ledger().await else { return Ok(()) };
-        let Some(open) = ledger.state.open_exchange() else { return Ok(()) };
-        Err(format!("the database stays guarded while {}: {}", open.progress(), open.advice(&self.set.namespace)).into())
-    }
-
-    /// A restart would end a restore halfway. If the ledger cannot be read, the way out stays open.
-    pub(super) async fn require_no_restore(&self) -> Result<(), Failure> {
-        let Ok(ledger) = self.set.ledger().await else { return Ok(()) };
-        let admitted = ledger.state.admit(Disruption::Leave, &self.set.namespace, self.set.name());
-        Ok(admitted
-            .map_err(|why| format!("the database stays guarded, because {why}. To go on anyway, add --accept-data-loss"))?)
     }
 
     /// Only a guarded database can be restored, so a server that crashes by itself gets that advice first.

@@ -1,5 +1,6 @@
 //! Ends the backups and the reserves of a database that leaves the guardian. Each function returns sentences about what remains.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use guardian_core::backup::steps::LOG;
@@ -8,16 +9,16 @@ use guardian_core::request::leaving;
 use guardian_objects::{ConfigMap, Object, names};
 
 use super::member::Member;
-use crate::ops::backup::postgres;
+use crate::ops::backup::{postgres, scheduled};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::runner::Runner;
 use crate::plumbing::set::Set;
 
-/// Deletes the CronJobs and their announcements, and resets `wal_keep_size`. No backup is deleted.
+/// Deletes the CronJobs with their permissions and announcements, and resets `wal_keep_size`. No backup is deleted.
 pub(super) async fn after_ending_backups(member: &Member) -> Vec<String> {
     let set = &member.set;
     let mut remains = Vec::new();
-    let mut manifests: Vec<Object> = member.cron_jobs.iter().cloned().map(Into::into).collect();
+    let mut manifests = scheduled::objects(set, &member.cron_jobs).await;
     for name in &member.announcements {
         manifests.extend(set.cluster.read::<ConfigMap>(&set.namespace, name).await.ok().flatten().map(Into::into));
     }
@@ -27,15 +28,23 @@ pub(super) async fn after_ending_backups(member: &Member) -> Vec<String> {
                 .to_owned(),
         );
     }
+    let mut forbidden = BTreeSet::new();
     for manifest in &manifests {
-        if let Err(error) = set.cluster.delete(manifest).await {
-            remains.push(format!("A part of its schedule, which an administrator has to delete: {error}."));
+        match set.cluster.delete(manifest).await {
+            Err(error) if error.code() == Some(403) => drop(forbidden.insert(describe(manifest))),
+            Err(error) => remains.push(format!("A part of its schedule: {error}.")),
+            Ok(()) => {}
         }
+    }
+    if !forbidden.is_empty() {
+        let objects = Vec::from_iter(forbidden).join(", ");
+        remains
+            .push(format!("These parts of its schedule, as far as they exist. Ask an administrator to delete them: {objects}."));
     }
     if !manifests.is_empty() {
         remains.push(
-            "Its backups, which you can restore as docs/without-the-guardian.md shows. The ServiceAccounts, the permissions, any NetworkPolicy and the namespace \
-             from `guardian backup schedule` remain too, until you delete those manifests, also in Git."
+            "Its backups and their Secret. You can restore them as docs/without-the-guardian.md shows. If Git has the output of \
+             `guardian backup schedule`, remove it there."
                 .to_owned(),
         );
     }
@@ -48,6 +57,11 @@ pub(super) async fn after_ending_backups(member: &Member) -> Vec<String> {
     remains
 }
 
+fn describe(object: &Object) -> String {
+    let place = if object.namespace().is_empty() { String::new() } else { format!(" in {}", object.namespace()) };
+    format!("{} {}{place}", object.kind(), object.name())
+}
+
 async fn forget_schedule(Member { set, policy, .. }: &Member) -> Result<(), Failure> {
     let Ok(stored) = set.ledger().await else { return Ok(()) };
     let state = &stored.state;
@@ -58,12 +72,8 @@ async fn forget_schedule(Member { set, policy, .. }: &Member) -> Result<(), Fail
         let policy = policy.clone().ok_or("its policy is unknown")?;
         postgres::server::release_log(&Runner::with(set.clone(), Arc::new(policy)).await).await?;
     }
-    if state.announced.is_some() || !state.backups.is_empty() {
-        // If this fails, `status` only goes on naming the schedule.
-        drop(
-            set.note(|ledger| (ledger.state.backups, ledger.state.announced, ledger.state.restorable) = Default::default()).await,
-        );
-    }
+    // If this fails, `status` only goes on naming the schedule.
+    drop(set.note(|ledger| ledger.state.forget_schedules()).await);
     Ok(())
 }
 
@@ -99,6 +109,12 @@ pub(super) async fn objects(Member { set, policy, .. }: &Member) -> Vec<String> 
     let history = ledger::name_for(name);
     if exists(set, &history).await {
         all.push(format!("The ConfigMap {history} with its history, and any annotations of the guardian on its PVCs."));
+    }
+    if set.cluster.namespace(&set.namespace).await.is_ok_and(|namespace| namespace.enabled) {
+        let disable = format!("guardian disable {}", set.namespace);
+        all.push(format!(
+            "The label and the RoleBinding that enable its namespace for other databases. `{disable}` removes them."
+        ));
     }
     all.push(format!("The earlier revisions of {name}. `kubectl rollout undo` would bring the guardian's part back."));
     all

@@ -30,7 +30,7 @@ pub(super) fn world(replicas: u32) -> World {
     world
 }
 
-fn pod(set: &Value, ordinal: u32) -> Value {
+pub(super) fn pod(set: &Value, ordinal: u32) -> Value {
     json!({
         "apiVersion": "v1", "kind": "Pod",
         "metadata": {

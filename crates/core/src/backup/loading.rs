@@ -1,6 +1,4 @@
-//! Keeps loads and dumps apart, and remembers a load that has not succeeded.
-//!
-//! These decisions are made in the same write of the ledger that records the run, so two commands cannot both pass them.
+//! Finds the loads and dumps that are in progress, and remembers a load that has not succeeded.
 
 use crate::ledger::names::{DUMP, LOAD};
 use crate::ledger::{Episode, Fingerprint, Load, State};
@@ -44,15 +42,6 @@ impl State {
         self.content.incomplete.as_ref().filter(|_| self.running_load().is_none())
     }
 
-    /// Checks that the database is neither being loaded nor half loaded. The dump of data that a restore replaces skips the latter.
-    ///
-    /// # Errors
-    /// With the reason and the remedy.
-    pub fn may_dump(&self, is_for_replacement: bool, namespace: &str, set: &str) -> Result<(), String> {
-        self.refuse_running_load()?;
-        self.failed_load().filter(|_| !is_for_replacement).map_or(Ok(()), |load| Err(load.advice(namespace, set)))
-    }
-
     /// Fails if a load is in progress.
     ///
     /// # Errors
@@ -64,15 +53,8 @@ impl State {
     }
 
     /// Records that a load begins. Returns the earlier load that is still incomplete, for [`State::end_load`].
-    ///
-    /// # Errors
-    /// If a load or a dump is running in any pod.
-    pub fn begin_load(&mut self, load: Load) -> Result<Option<Load>, String> {
-        self.refuse_running_load()?;
-        match self.running_dump() {
-            Some(dump) => Err(format!("a dump is running in pod {}: try again when it has ended", dump.pod)),
-            None => Ok(self.content.incomplete.replace(load)),
-        }
+    pub const fn begin_load(&mut self, load: Load) -> Option<Load> {
+        self.content.incomplete.replace(load)
     }
 
     /// Records how a load has ended, unless another one has begun since.
@@ -127,28 +109,10 @@ impl Load {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ledger::{Start, TaskRun};
+    use crate::ledger::TaskRun;
 
     fn load(backup: &str, database: Option<&str>) -> Load {
         Load { backup: backup.to_owned(), database: database.map(str::to_owned), ..Load::default() }
-    }
-
-    fn running(hook: &str) -> State {
-        let mut state = State::new("uid");
-        let episode = Episode::about("db-1", 1, Start::default(), jiff::Timestamp::UNIX_EPOCH).of("command", hook);
-        state.episodes.insert("id".to_owned(), episode);
-        state
-    }
-
-    #[test]
-    fn a_load_meets_no_other_load_and_no_dump_in_any_pod() {
-        for hook in [LOAD, DUMP] {
-            let mut state = running(hook);
-            assert!(state.begin_load(load("a", None)).unwrap_err().contains("db-1") && state.content.incomplete.is_none());
-        }
-        assert!(
-            running(LOAD).may_dump(true, "shop", "db").is_err() && running("tasks.vacuum").may_dump(false, "shop", "db").is_ok()
-        );
     }
 
     #[test]
@@ -170,19 +134,18 @@ mod tests {
             let mut state = State::new("uid");
             for (nth, (database, end)) in loads.iter().enumerate() {
                 let load = load(&nth.to_string(), *database);
-                let earlier = state.begin_load(load.clone()).unwrap();
-                assert!(state.may_dump(false, "shop", "db").is_err(), "a command that is killed now leaves the record");
+                let earlier = state.begin_load(load.clone());
+                assert!(state.failed_load().is_some(), "a command that is killed now leaves the record");
                 state.end_load(&load, earlier.as_ref(), end);
             }
-            assert_eq!(state.may_dump(false, "shop", "db").is_ok(), is_complete, "{loads:?}");
-            assert!(state.may_dump(true, "shop", "db").is_ok());
+            assert_eq!(state.failed_load().is_none(), is_complete, "{loads:?}");
         }
     }
 
     #[test]
     fn the_late_end_of_a_load_does_not_speak_for_the_next_one() {
         let mut state = State::new("uid");
-        state.begin_load(load("b", None)).unwrap();
+        state.begin_load(load("b", None));
         state.end_load(&load("a", None), None, &LoadEnd::Loaded);
         assert_eq!(state.failed_load(), Some(&load("b", None)));
     }

@@ -5,13 +5,15 @@ use std::collections::BTreeMap;
 use guardian_objects::names::copies::{looking_pod, restored_claim};
 use guardian_objects::{Object, metadata, names};
 use k8s_openapi::api::core::v1::ServiceAccount;
-use k8s_openapi::api::rbac::v1::{PolicyRule, Role, RoleBinding, RoleRef, Subject};
+use k8s_openapi::api::rbac::v1::{ClusterRole, ClusterRoleBinding, PolicyRule, Role, RoleBinding, RoleRef, Subject};
 use serde_json::json;
 
 use super::postgres::rescue;
 use crate::ledger;
 
 const RBAC: &str = "rbac.authorization.k8s.io";
+/// Stands for the namespace in a rule about objects that have none.
+const CLUSTER: &str = "";
 
 /// A guarded StatefulSet.
 #[derive(Clone, Copy, Debug)]
@@ -57,6 +59,7 @@ impl Rights {
     pub fn of_proof(original: Original<'_>, copy: ProofCopy<'_>) -> Self {
         let mut rights = Self::of_backup(original);
         rights.run_tasks(copy.namespace, copy.set);
+        rights.check_storage_classes();
         rights.allow(original.namespace, "list", "services", &[]);
         for resource in ["statefulsets.apps", "services", "configmaps", "persistentvolumeclaims"] {
             rights.allow(copy.namespace, "create", resource, &[]);
@@ -114,6 +117,7 @@ impl Rights {
         let Original { namespace, set, .. } = original;
         let replay = beside.map_or_else(|| format!("{set}-restore"), str::to_owned);
         let mut rights = Self::of_newest_log(original).with_replay(namespace, &replay);
+        rights.check_storage_classes();
         rights.allow(namespace, "delete", "pods", &[&looking_pod(&replay, 0)]);
         if let Some(pod) = beside {
             rights.allow(namespace, "create", "persistentvolumeclaims", &[]);
@@ -134,6 +138,7 @@ impl Rights {
     #[must_use]
     pub fn of_replacement(original: Original<'_>) -> Self {
         let (mut rights, namespace) = (Self::of_backup(original), original.namespace);
+        rights.check_storage_classes();
         rights.allow(namespace, "get create patch delete", "pods", &[]);
         rights.allow(namespace, "get", "pods/log", &[]);
         rights.allow(namespace, "get list patch", "statefulsets.apps", &[]);
@@ -143,6 +148,11 @@ impl Rights {
         rights.allow(namespace, "create patch", "persistentvolumeclaims", &[]);
         rights.allow(namespace, "create update", "configmaps", &[]);
         rights
+    }
+
+    /// A StorageClass shows whether a new PVC would get the folder of an old one, and whether a volume can grow.
+    fn check_storage_classes(&mut self) {
+        self.allow(CLUSTER, "list", "storageclasses.storage.k8s.io", &[]);
     }
 
     fn run_tasks(&mut self, namespace: &str, set: &str) {
@@ -172,11 +182,18 @@ impl Rights {
         }
     }
 
+    /// The objects that [`Self::manifests`] can have for a ServiceAccount with rules in these namespaces, for their deletion.
+    #[must_use]
+    pub fn all_objects(home: &str, account: &str, namespaces: &[&str]) -> Vec<Object> {
+        let places = namespaces.iter().chain([&CLUSTER]).map(|namespace| ((*namespace).to_owned(), Vec::new()));
+        Self(places.collect()).manifests(home, account)
+    }
+
     /// The ServiceAccount `account` in the namespace `home`, with its Roles and their bindings.
     #[must_use]
     pub fn manifests(&self, home: &str, account: &str) -> Vec<Object> {
         let name = format!("guardian:{home}:{account}");
-        let role = RoleRef { api_group: RBAC.to_owned(), kind: "Role".to_owned(), name: name.clone() };
+        let role = |kind: &str| RoleRef { api_group: RBAC.to_owned(), kind: kind.to_owned(), name: name.clone() };
         let subject = Subject {
             kind: "ServiceAccount".to_owned(),
             name: account.to_owned(),
@@ -185,9 +202,17 @@ impl Rights {
         };
         let mut all = vec![json!(ServiceAccount { metadata: metadata(Some(home), account), ..ServiceAccount::default() })];
         for (namespace, rules) in &self.0 {
-            let metadata = metadata(Some(namespace), &name);
-            all.push(json!(Role { metadata: metadata.clone(), rules: Some(rules.clone()) }));
-            all.push(json!(RoleBinding { metadata, role_ref: role.clone(), subjects: Some(vec![subject.clone()]) }));
+            let rules = Some(rules.clone());
+            let subjects = Some(vec![subject.clone()]);
+            if namespace == CLUSTER {
+                let metadata = metadata(None, &name);
+                all.push(json!(ClusterRole { metadata: metadata.clone(), rules, aggregation_rule: None }));
+                all.push(json!(ClusterRoleBinding { metadata, role_ref: role("ClusterRole"), subjects }));
+            } else {
+                let metadata = metadata(Some(namespace), &name);
+                all.push(json!(Role { metadata: metadata.clone(), rules }));
+                all.push(json!(RoleBinding { metadata, role_ref: role("Role"), subjects }));
+            }
         }
         all.into_iter().map(Object::from_json).collect()
     }
@@ -207,8 +232,7 @@ mod tests {
         let words: Vec<&str> = request.split(' ').collect();
         let has = |rule: &Value, key: &str, word: &str| list(rule, key).iter().any(|item| item == word || item == "*");
         let manifests = rights.manifests("backups", "job");
-        assert!(manifests.iter().all(|object| !object.kind().starts_with("Cluster")));
-        let roles = manifests.iter().filter(|object| object.namespace() == words[0]);
+        let roles = manifests.iter().filter(|object| [words[0], CLUSTER].contains(&object.namespace()));
         roles.flat_map(|role| list(role.as_json(), "/rules")).any(|rule| {
             let is_named =
                 rule.get("resourceNames").is_none() || words.get(3).is_some_and(|name| has(rule, "/resourceNames", name));
@@ -231,6 +255,8 @@ mod tests {
             ("proof create statefulsets", [false, true, false]),
             ("shop create statefulsets", [false, false, true]),
             ("shop delete configmaps owner", [false, false, true]),
+            ("anywhere list storageclasses", [false, true, true]),
+            ("anywhere list pods", [false; 3]),
             ("shop get secrets other", [false; 3]),
             ("shop list secrets", [false; 3]),
             ("shop create pods", [false; 3]),

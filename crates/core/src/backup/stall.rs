@@ -1,7 +1,11 @@
-//! How long a dump waits for a repository that takes nothing.
+//! How long a dump may block the application, and how often it is tried after it was ended for that.
 
 use std::time::Duration;
 
+use jiff::{SignedDuration, Timestamp};
+
+use super::steps::BACKUP;
+use crate::ledger::State;
 use crate::policy::{Hook, Logic, Policy};
 use crate::recognition::Database;
 
@@ -13,7 +17,41 @@ const WITH_LOCKS: Duration = Duration::from_mins(1);
 /// restic takes nothing while it uploads up to 80 MiB, which takes this long at 1 Mbit/s.
 const WITHOUT_LOCKS: Duration = Duration::from_mins(11);
 
-/// The time after which the dump is ended. The built-in dump of PostgreSQL ends by itself when it blocks a statement.
+/// After this many dumps that were ended for blocking, a backup waits for its next schedule.
+pub const MOST_ENDS: usize = 2;
+/// Kubernetes repeats a failed Job within six minutes. A later Job is one that a person has started.
+const RETRIES_LAST: SignedDuration = SignedDuration::from_mins(10);
+
+/// Whether a dump has failed with this message because it was ended for blocking. Only those messages name the variable.
+#[must_use]
+pub fn tells_of_blocking(message: &str) -> bool {
+    message.contains(MAY_BLOCK_VARIABLE)
+}
+
+impl State {
+    /// Records that a scheduled dump was ended for blocking, and returns how often that has happened since the backup was last due.
+    pub fn note_blocking(&mut self, now: Timestamp) -> usize {
+        let mut ends = self.blocking_ends(now);
+        ends.push(now);
+        let count = ends.len();
+        self.backups.entry(BACKUP.to_owned()).or_default().blocked = ends;
+        count
+    }
+
+    /// Whether a scheduled backup that begins now is the retry of one that has blocked the application too often.
+    #[must_use]
+    pub fn has_blocked_too_often(&self, now: Timestamp) -> bool {
+        let ends = self.blocking_ends(now);
+        ends.len() >= MOST_ENDS && ends.last().is_some_and(|last| now.duration_since(*last) < RETRIES_LAST)
+    }
+
+    fn blocking_ends(&self, now: Timestamp) -> Vec<Timestamp> {
+        let Some(run) = self.backups.get(BACKUP) else { return Vec::new() };
+        run.blocked.iter().copied().filter(|end| run.due_after(*end).is_some_and(|due| now < due)).collect()
+    }
+}
+
+/// The time after which the dump is ended if the repository takes nothing. The built-in dumps also end by themselves when they block a statement.
 #[must_use]
 pub fn patience(policy: &Policy, dump: &Hook) -> Duration {
     let database = policy.engine().and_then(|engine| Database::of_engine(engine.name)).filter(|_| dump.is_built_in_backup_task());
@@ -25,6 +63,19 @@ pub fn patience(policy: &Policy, dump: &Hook) -> Duration {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn after_two_ends_the_retries_of_a_job_wait_for_the_next_schedule() {
+        let at = |time: &str| format!("2027-01-01T{time}:00Z").parse::<Timestamp>().unwrap();
+        let mut state = State::new("uid");
+        state.expect_step(BACKUP, "0 * * * * UTC", 0, at("02:00"));
+        assert_eq!([state.note_blocking(at("02:58")), state.note_blocking(at("03:02"))], [1, 1]);
+        assert!(!state.has_blocked_too_often(at("03:03")));
+        assert_eq!(state.note_blocking(at("03:30")), 2);
+        assert_eq!(["03:31", "03:45"].map(|time| state.has_blocked_too_often(at(time))), [true, false]);
+        state.note_blocking(at("03:57"));
+        assert_eq!(["03:59", "04:00"].map(|time| state.has_blocked_too_often(at(time))), [true, false]);
+    }
 
     #[test]
     fn a_dump_that_can_block_the_application_waits_a_minute_unless_its_policy_allows_more() {

@@ -88,6 +88,17 @@ impl State {
         run.generation = generation;
     }
 
+    /// Stops expecting any step. The time of the last backup stays, for a database that is guarded again.
+    pub fn forget_schedules(&mut self) {
+        let last_backup = self.backups.get(BACKUP).and_then(|run| run.succeeded);
+        self.backups.clear();
+        self.announced = None;
+        self.restorable = None;
+        if let Some(time) = last_backup {
+            self.end_step(BACKUP, time, true);
+        }
+    }
+
     /// Records the result of a step.
     pub fn end_step(&mut self, step: &str, began: Timestamp, has_succeeded: bool) {
         let run = self.backups.entry(step.to_owned()).or_default();

@@ -21,6 +21,31 @@ pub struct Overdue {
     pub rest: Rest,
 }
 
+/// Something that was tried without success.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct GivenUp {
+    /// Revision of the policy with which it was tried. Another one is tried.
+    pub revision: String,
+    /// Whether it is unknown how far it got. Then no other revision is tried either.
+    #[serde(default)]
+    pub unknown: bool,
+    /// What happened.
+    pub why: String,
+    /// The request for which it was tried, or the pod in which it has to be tried again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub about: Option<String>,
+    /// Whether an update has stopped before a pod was replaced, so that nothing is left to do once all pods have the new template.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub before_replacement: bool,
+    /// When it is tried again, although nothing has changed. Without this, an older guardian has given it up for good, or its scenario does.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub overdue: Option<Overdue>,
+    /// What a newer guardian added.
+    #[serde(flatten)]
+    pub rest: Rest,
+}
+
 impl State {
     /// What is known of a hook that has failed in this pod, if it is still due.
     #[must_use]

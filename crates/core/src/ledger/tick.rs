@@ -34,6 +34,9 @@ pub struct TaskRun {
     /// For a step of backups: the [generation](crate::backup::steps::generation) of its CronJob.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub generation: u32,
+    /// For the backup: when its dumps were ended for blocking the application, since it was last due.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub blocked: Vec<Timestamp>,
     /// What a newer guardian added.
     #[serde(flatten)]
     pub rest: Rest,

@@ -21,6 +21,7 @@ use super::upkeep::{
 use crate::ledger::State;
 use crate::policy::Policy;
 use crate::reason;
+use crate::request::exclusion::Operation;
 
 /// All scenarios by priority: if two exclude each other, the first one wins.
 const SCENARIOS: &[Scenario] = &[
@@ -76,7 +77,8 @@ pub fn decide(observed: &Observed, policy: Option<&Policy>, ledger: &State, now:
         capacity::store(&view, &mut decision);
     }
     // During an exchange, the template may not fit the files, and the pods are the command's to replace.
-    let is_suspended = |scenario: &Scenario| ledger.open_exchange().is_some() && scenario.name == update::SCENARIO.name;
+    let may_update = ledger.admit(Operation::Update, &observed.namespace, &observed.set.name, view.now).is_ok();
+    let is_suspended = |scenario: &Scenario| !may_update && scenario.name == update::SCENARIO.name;
     for scenario in SCENARIOS.iter().filter(|scenario| owner != LedgerOwner::Lost && !is_suspended(scenario)) {
         for next in scenario.next(&view) {
             match next {

@@ -1,59 +1,120 @@
-//! Which state of the data keeps a command from stopping pods or deleting volumes.
+//! The one table of which operations may run beside each other on a database.
+//!
+//! An operation asks in the same write of the ledger that records it, so two commands cannot both pass. That record is its claim, and
+//! it stays if the command is killed.
+
+use jiff::{SignedDuration, Timestamp};
 
 use crate::ledger::State;
 
-/// A command that would do harm beside a restore or a migration.
+/// A command that leaves has excluded its StatefulSet from all policies by then, which refuses every other operation.
+const LEAVING_LASTS: SignedDuration = SignedDuration::from_mins(10);
+
+/// What a command or the controller is about to begin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Disruption {
-    /// `unguard` and `disable --eject` restart the pods, and no restore is possible afterwards.
-    Leave,
-    /// `shutdown` stops all pods.
-    Shutdown,
+pub enum Operation {
+    /// A dump for a backup.
+    Backup,
+    /// The dump of the data that a restore is about to replace.
+    BackupBeforeLoad,
+    /// A restore into the running server.
+    Load,
+    /// A migration, a restore that sets the files aside, or the undo of either.
+    Exchange,
     /// `volume replace` deletes a copy of the data.
     ReplaceVolumes,
+    /// `shutdown` stops all pods.
+    Shutdown,
+    /// The controller replaces pods for a changed template.
+    Update,
+    /// `unguard` and `disable --eject` restart the pods without the guardian's part.
+    Leave,
+}
+
+/// What the ledger shows of an operation that has not ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Claim {
+    Exchange { has_stopped_pods: bool },
+    Load,
+    FailedLoad,
+    Dump,
+    Replacement,
+    Shutdown,
+    Leaving,
+}
+
+impl Claim {
+    /// A restore is the way out of a failed load, update or replacement, so none of those excludes it.
+    const fn excludes(self, next: Operation) -> bool {
+        use Operation::{Backup, BackupBeforeLoad, Exchange, Leave, Load, ReplaceVolumes, Shutdown, Update};
+        match self {
+            Self::Exchange { has_stopped_pods } => has_stopped_pods || !matches!(next, Backup),
+            // The controller updates the other pods meanwhile, and waits with the one that loads.
+            Self::Load => !matches!(next, Update),
+            Self::FailedLoad => matches!(next, Backup | ReplaceVolumes | Leave),
+            Self::Dump => matches!(next, Load | Exchange | Leave),
+            // The new volume is empty until a hook has filled it.
+            Self::Replacement => matches!(next, Leave),
+            Self::Shutdown => matches!(next, BackupBeforeLoad | Load | Exchange | ReplaceVolumes | Leave),
+            Self::Leaving => matches!(next, BackupBeforeLoad | Load | Exchange | ReplaceVolumes | Shutdown),
+        }
+    }
 }
 
 impl State {
-    /// Fails if this command has to wait.
+    /// Fails if this operation has to wait for another one.
     ///
     /// # Errors
-    /// With a clause that names the obstacle and its remedy.
-    pub fn admit(&self, command: Disruption, namespace: &str, set: &str) -> Result<(), String> {
-        if let Some(open) = self.open_exchange() {
-            return Err(format!("{}: {}", open.progress(), open.advice(namespace)));
-        }
-        self.refuse_running_load()?;
-        let half_loaded = self.failed_load().map(|load| load.advice(namespace, set));
-        let obstacle = match command {
-            Disruption::Leave => half_loaded,
-            Disruption::Shutdown => None,
-            Disruption::ReplaceVolumes => half_loaded.or_else(|| self.advice_for_lost_data(namespace, set)),
-        };
-        obstacle.map_or(Ok(()), Err)
+    /// With a clause that names the other operation, and how it ends.
+    pub fn admit(&self, next: Operation, namespace: &str, set: &str, now: Timestamp) -> Result<(), String> {
+        let obstacle = self.claims(namespace, set, now).find(|(claim, _)| claim.excludes(next));
+        obstacle.map_or(Ok(()), |(_, why)| Err(why))
+    }
+
+    fn claims(&self, namespace: &str, set: &str, now: Timestamp) -> impl Iterator<Item = (Claim, String)> {
+        let target = format!("-n {namespace} {set}");
+        let exchange = self.open_exchange().map(|open| {
+            (Claim::Exchange { has_stopped_pods: open.parks() }, format!("{}: {}", open.progress(), open.advice(namespace)))
+        });
+        let load = self.refuse_running_load().err().map(|why| (Claim::Load, why));
+        let failed_load = self.failed_load().map(|load| (Claim::FailedLoad, load.advice(namespace, set)));
+        let dump = self.running_dump().map(|dump| {
+            (
+                Claim::Dump,
+                format!("a dump is running in pod {}: try again when it has ended, or stop its Job or command", dump.pod),
+            )
+        });
+        let replacement = self.replacement.as_ref().map(|open| {
+            let pod = guardian_objects::names::pod(set, open.ordinal);
+            let go_on = format!("`guardian volume replace {target} --pod {pod}` goes on with that");
+            (Claim::Replacement, format!("the volumes of pod {pod} are being replaced: {go_on}"))
+        });
+        let shutdown = self.shutdown.as_ref().filter(|shutdown| shutdown.left > 0);
+        let shutdown =
+            shutdown.map(|_| (Claim::Shutdown, format!("the database is shutting down: `guardian start {target}` cancels that")));
+        let leaving = self.leaving.filter(|since| now.duration_since(*since) < LEAVING_LASTS);
+        let leaving = leaving.map(|_| {
+            let ways = format!("`guardian unguard {target}` goes on with that, and `guardian guard {target}` takes it back");
+            (Claim::Leaving, format!("the database is leaving the guardian: {ways}"))
+        });
+        [exchange, load, failed_load, dump, replacement, shutdown, leaving].into_iter().flatten()
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ledger::{DataLoss, Episode, Exchange, Load, names};
+    use crate::ledger::Shutdown;
 
     #[test]
-    fn each_command_waits_for_what_it_would_harm() {
-        let [idle, mut exchanging, mut loading, mut half_loaded, mut lost] = [(); 5].map(|()| State::default());
-        exchanging.exchanges.push(Exchange::default());
-        loading.episodes.insert("run".to_owned(), Episode { hook: names::LOAD.to_owned(), ..Episode::default() });
-        half_loaded.content.incomplete = Some(Load::default());
-        lost.data.loss = Some(DataLoss::default());
-        for (state, admitted) in [
-            (idle, [true; 3]),
-            (exchanging, [false; 3]),
-            (loading, [false; 3]),
-            (half_loaded, [false, true, false]),
-            (lost, [true, true, false]),
-        ] {
-            let commands = [Disruption::Leave, Disruption::Shutdown, Disruption::ReplaceVolumes];
-            assert_eq!(commands.map(|command| state.admit(command, "shop", "db").is_ok()), admitted, "{state:?}");
+    fn a_finished_shutdown_and_the_claim_of_a_killed_unguard_hold_up_no_restore() {
+        let now = Timestamp::UNIX_EPOCH + SignedDuration::from_hours(1);
+        let shutting_down = |left| State { shutdown: Some(Shutdown { left, ..Shutdown::default() }), ..State::default() };
+        let leaving = |minutes| State { leaving: Some(now - SignedDuration::from_mins(minutes)), ..State::default() };
+        for (state, is_admitted) in
+            [(shutting_down(1), false), (shutting_down(0), true), (leaving(9), false), (leaving(10), true)]
+        {
+            assert_eq!(state.admit(Operation::Exchange, "shop", "db", now).is_ok(), is_admitted, "{state:?}");
         }
     }
 }

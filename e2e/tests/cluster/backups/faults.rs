@@ -2,7 +2,7 @@
 
 use futures::future::try_join;
 use guardian_core::ledger::Verdict;
-use guardian_e2e::{Outcome, application, eventually, namespace, policy};
+use guardian_e2e::{Failure, Kubectl, Outcome, application, eventually, guardian, namespace, policy};
 use serde_json::json;
 
 use super::bucket::{Bucket, with_bucket};
@@ -143,6 +143,34 @@ async fn a_second_backup_waits_and_a_deleted_job_leaves_no_dump_and_no_lock() ->
         let dumps: Vec<Verdict> =
             jobs.ns.ledger("db").await?.records().filter(|run| run.hook == "tasks.dump").map(|run| run.verdict).collect();
         assert_eq!(dumps, [Verdict::Failed, Verdict::Succeeded]);
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_backup_that_has_blocked_twice_waits_and_unguard_removes_all_of_its_schedule() -> Outcome {
+    with_file(&["--network-policies"], async |_, jobs| {
+        jobs.dumps("echo rows").await?;
+        jobs.succeeds("backup", "stored").await?;
+        jobs.dumps("echo ALTER TABLE has waited. Set DUMP_MAY_BLOCK. >&2; exit 1").await?;
+        for words in ["ALTER TABLE has waited", "ALTER TABLE has waited", "waits for its next schedule"] {
+            jobs.fails("backup", words).await?;
+        }
+        let before = jobs.status().await?;
+        assert!(before["problems"].to_string().contains("ALTER TABLE has waited"), "{before}");
+
+        guardian(&["unguard", "-n", &jobs.ns.name, "db", "--yes"]).await?.ok()?;
+        let kinds = "cronjobs,serviceaccounts,roles,rolebindings,clusterroles,clusterrolebindings,networkpolicies,namespaces";
+        eventually("nothing of the schedule is left", async || {
+            let all =
+                Kubectl { namespace: String::new() }.run(&["get", kinds, "--all-namespaces", "-o", "name"]).await?.ok()?.stdout;
+            all.lines()
+                .find(|name| name.contains(&jobs.name("")))
+                .map_or(Ok(()), |name| Err(Failure::Unexpected(name.to_owned())))
+        })
+        .await?;
+        assert!(jobs.ns.ledger("db").await?.state.backups["backup"].succeeded.is_some());
         Ok(())
     })
     .await

@@ -80,6 +80,7 @@ impl Jobs<'_> {
         let log = self.home.kubectl.run(&["logs", &format!("job/{job}")]).await?.ok()?.stdout;
         assert!(result(&ended) == Some(succeeds) && log.contains(words), "{job}: expected {succeeds} and `{words}`:\n{log}");
         assert!(!log.contains("-of-the-test-"), "a credential is in the log:\n{log}");
+        assert!(!log.contains("is forbidden") && !log.contains("cannot be listed, so"), "the Job lacks a permission:\n{log}");
         Ok(())
     }
 

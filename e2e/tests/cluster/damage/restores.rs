@@ -1,10 +1,11 @@
 //! `guardian restore dump --set-aside` brings back a database that cannot start.
 
-use guardian_e2e::{Outcome, eventually, namespace};
+use guardian_e2e::{Outcome, Signal, eventually, namespace, restarts, until};
+use k8s_openapi::api::core::v1::Pod;
 
 use super::databases::{self, Database};
 use super::{Site, advised, assert_fails, with_site};
-use crate::backups::jobs::WITHIN;
+use crate::backups::jobs::{WITHIN, patiently};
 use crate::data::until_status;
 
 const SET_ASIDE: &str = "--backup latest --set-aside --yes";
@@ -118,6 +119,26 @@ async fn postgres_comes_back_although_the_command_is_killed_in_each_stage() -> O
         until_status(site.ns, "postgres", "").await?;
         site.undo().await?;
         site.guardian("restore discard", "--yes").await?.ok().map(drop)
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_database_that_crashes_without_the_guardian_is_guarded_and_restored_as_the_messages_advise() -> Outcome {
+    with_site("damaged-unguarded", &databases::postgres(), async |site| {
+        let rows = site.back_up().await?;
+        site.guardian("unguard", "--yes").await?.ok()?;
+        let kill = site.ns.prepare_signal(&site.ns.ready("postgres-0").await?, Signal::Kill).await?;
+        site.ns.kubectl.exec("postgres-0", &["sh", "-ec", site.database.damage]).await?;
+        kill.await?;
+        let crashes = |pod: &Pod| if restarts(pod) >= 3 { Ok(()) } else { Err(String::new()) };
+        patiently(async || until(&site.ns.api(), "postgres-0", "it keeps crashing", crashes).await).await?;
+
+        let refused = site.guardian("restore dump", SET_ASIDE).await?;
+        let guarded = site.shell(&format!("{} --yes", advised(&refused.stderr, "guardian guard")?)).await?.ok()?;
+        site.shell(&format!("{} --yes", advised(&guarded.stdout, "guardian restore dump")?)).await?.ok()?;
+        assert_eq!(site.rows(0).await?, rows);
+        until_status(site.ns, "postgres", "").await.map(drop)
     })
     .await
 }

@@ -7,6 +7,7 @@ use super::Args;
 use crate::cli::flags::target;
 use crate::cli::output::confirm::confirm;
 use crate::ops::backup::remote;
+use crate::ops::exchange::begin;
 use crate::ops::exchange::dump::{self, Plan, Request};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::runner::Runner;
@@ -42,6 +43,7 @@ pub(super) async fn run(args: &Args, set: Set) -> Result<(), Failure> {
     let result = match Box::pin(dump::repeat(&set, &request)).await? {
         Some(result) => result,
         None => {
+            begin::require_guarded(&set.object, &set.namespace)?;
             let runner = Runner::of(set).await?;
             let plan = Box::pin(Plan::of(&runner, &request)).await?;
             ask(args, &runner.set, &plan.description)?;

@@ -204,9 +204,12 @@ impl TaskRun {
     /// When its last success becomes too old: at the second time of the schedule after it, so that one whole run has not succeeded.
     #[must_use]
     pub fn overdue(&self) -> Option<Timestamp> {
-        let (schedule, last) = (self.parsed()?, self.succeeded.max(self.since).unwrap_or(self.at));
-        let (first, _) = schedule.times(last, last)?;
-        schedule.times(first, first).map(|(second, _)| second)
+        self.due_after(self.due_after(self.succeeded.max(self.since).unwrap_or(self.at))?)
+    }
+
+    /// The first time of its schedule after this one.
+    pub(crate) fn due_after(&self, time: Timestamp) -> Option<Timestamp> {
+        self.parsed()?.times(time, time).map(|(first, _)| first)
     }
 
     fn parsed(&self) -> Option<Schedule> {
