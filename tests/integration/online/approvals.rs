@@ -2,6 +2,7 @@
 
 use guardian_objects::names;
 use guardian_testing::Fault;
+use guardian_testing::sim::Resource;
 use serde_json::{Value, json};
 
 use super::{POLICY, World, set};

@@ -128,7 +128,8 @@ async fn a_database_that_crashes_without_the_guardian_is_guarded_and_restored_as
     with_site("damaged-unguarded", &databases::postgres(), async |site| {
         let rows = site.back_up().await?;
         site.guardian("unguard", "--yes").await?.ok()?;
-        let kill = site.ns.prepare_signal(&site.ns.ready("postgres-0").await?, Signal::Kill).await?;
+        let pod = site.ns.ready("postgres-0").await?;
+        let kill = site.ns.prepare_signal(&pod, Signal::Kill).await?;
         site.ns.kubectl.exec("postgres-0", &["sh", "-ec", site.database.damage]).await?;
         kill.await?;
         let crashes = |pod: &Pod| if restarts(pod) >= 3 { Ok(()) } else { Err(String::new()) };
