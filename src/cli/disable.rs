@@ -42,7 +42,7 @@ pub(super) struct Args {
     /// With --eject: restart the pods even if that empties a database, as for a cache
     #[arg(long, requires = "eject")]
     accept_data_loss: bool,
-    /// With --eject: go on even if writes depend on the guardian, or a volume is full
+    /// With --eject: go on even if writes depend on the guardian, a volume is full, or a dump runs
     #[arg(long, requires = "eject")]
     accept_outage: bool,
     /// Do not ask for confirmation
@@ -86,8 +86,9 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
         let guarded = eject::guarded_sets(&cluster, namespace).await?;
         let handle = |object| Set { cluster: cluster.clone(), namespace: namespace.to_owned(), object, is_dry_run: args.dry_run };
         let sets = Vec::from_iter(guarded.iter().cloned().map(handle));
+        let accepted = claim::Accepted { outage: args.accept_outage, data_loss: args.accept_data_loss };
         for set in &sets {
-            claim::look_ahead(set, args.accept_data_loss).await?;
+            claim::look_ahead(set, accepted).await?;
         }
         let outlooks = eject::outlooks(&cluster, namespace, &guarded).await?;
         emptied::refuse(&outlooks, args.accept_data_loss)?;
@@ -97,7 +98,7 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
             leave().await?;
             args.eject_all(&cluster, &guarded).await
         };
-        claim::around(&sets, args.accept_data_loss, Box::pin(leave_and_eject)).await
+        claim::around(&sets, accepted, Box::pin(leave_and_eject)).await
     })
 }
 

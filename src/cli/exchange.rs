@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use clap::{ArgMatches, Args as _, FromArgMatches as _, ValueEnum};
 use guardian_core::exchange::{self, Kind};
+use guardian_core::exclusion::Operation;
 use guardian_core::ledger::{Exchange, ExchangeStage, SideName};
-use guardian_core::request::exclusion::Operation;
 
 use super::flags::duration;
 use super::flags::schedule::moved;

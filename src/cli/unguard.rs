@@ -6,9 +6,10 @@ use guardian_objects::names;
 use super::flags::target::Target;
 use super::output::confirm::confirm;
 use super::output::paragraph::with_commands;
-use crate::ops::unguard::{Accepted, Member, Plan};
+use crate::ops::unguard::{Member, Plan};
 use crate::plumbing::connection::Connection;
 use crate::plumbing::failure::Failure;
+use crate::plumbing::leaving::Accepted;
 use crate::plumbing::set::Set;
 
 /// Give one database back, so that it serves without the guardian
@@ -29,7 +30,7 @@ pub(super) struct Args {
     /// Do not ask
     #[arg(short, long)]
     yes: bool,
-    /// Go on even if writes depend on the guardian, a volume is full, or a pod does not catch up
+    /// Go on even if writes depend on the guardian, a volume is full, a dump runs, or a pod does not catch up
     #[arg(long)]
     accept_outage: bool,
     /// Restart the pods even if that empties the database, as for a cache

@@ -4,7 +4,7 @@
 //!
 //! | module | what |
 //! |---|---|
-//! | `schedule`, `scheduled`, `remote` | the manifests of the CronJobs, their objects in the cluster, and a single command as a Job |
+//! | `schedule`, `scheduled`, `remote` | the manifests of the CronJobs, their deletion, and a single command as a Job |
 //! | `step` | the time limit of a backup or proof, and the record of its result |
 //! | `create`, `attempt`, `dump`, `no_dump` | one backup, one attempt at it, the run of its task, and why that has failed |
 //! | `source`, `soundness` | the check of a pod before a dump, and of a dump before a load |

@@ -13,7 +13,6 @@ use std::io;
 
 pub(crate) use backups::Backups;
 use crashed::Crashed;
-use guardian_core::exchange::crash_loop::crash_loop;
 use guardian_objects::quantity::counted;
 pub(crate) use manifests::{binding_manifest, namespace_manifest};
 pub(crate) use member::Member;
@@ -24,7 +23,7 @@ use super::backup::schedule::Schedule;
 use crate::plumbing::cluster::Cluster;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::set::Set;
-use crate::plumbing::{approve, emptied, leaving, namespace};
+use crate::plumbing::{approve, leaving, namespace};
 
 /// What it takes to guard one database.
 pub(crate) struct Plan {
@@ -90,29 +89,18 @@ impl Plan {
         if let Some(backups) = &self.backups {
             backups.require_secret().await?;
         }
-        let has_work = self.members.iter().any(|member| member.manifest.is_some() || is_needed(&member.set));
-        if has_work || self.has_crashed_unguarded_pod().await? {
+        if let Some(crashed) = Crashed::find(&mut self.members).await? {
+            self.guard_crashed(&crashed, options, dialog).await
+        } else if self.members.iter().any(|member| member.manifest.is_some() || is_needed(&member.set)) {
             self.guard_with_restart(options, dialog).await
         } else {
             self.complete_without_restart(options, dialog).await
         }
     }
 
-    /// Kubernetes leaves such a pod as it is, although its template is guarded.
-    async fn has_crashed_unguarded_pod(&self) -> Result<bool, Failure> {
-        for Member { set, .. } in &self.members {
-            let view = set.view().await?;
-            let unguarded = view.pods.iter().filter(|(ordinal, pod)| restart::lacks_our_part(&view.set, **ordinal, pod));
-            if crash_loop(unguarded.map(|(_, pod)| pod)).is_some() {
-                return Ok(true);
-            }
-        }
-        Ok(false)
-    }
-
     async fn guard_crashed(&self, crashed: &Crashed, options: Options, dialog: &impl Dialog) -> Result<Outcome, Failure> {
-        emptied::refuse(self.members.iter().map(|member| &member.outlook), options.accepts_data_loss)?;
         if !options.accepts_data_loss {
+            checks::require_lasting_data(&self.named, &self.members).await?;
             crashed.require_no_running_replica()?;
         }
         let mut report = |progress: &str| dialog.report(progress);
@@ -134,9 +122,6 @@ impl Plan {
     async fn guard_with_restart(&mut self, options: Options, dialog: &impl Dialog) -> Result<Outcome, Failure> {
         checks::before_restart(&self.named, &mut self.members).await?;
         self.members.sort_by_key(Member::restart_rank);
-        if let Some(crashed) = Crashed::find(&self.members).await? {
-            return self.guard_crashed(&crashed, options, dialog).await;
-        }
         dialog.show_checks_before_restart(&self.members)?;
         checks::require_passed(&self.members, options.accepts_data_loss)?;
 

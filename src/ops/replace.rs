@@ -5,12 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use guardian_cluster::if_unchanged;
+use guardian_core::exclusion::Operation;
 use guardian_core::ledger::{Exchange, Hold, Ledger, Record, Replacement, State, Verdict};
 use guardian_core::lifecycle::replace::OtherMember;
 use guardian_core::lifecycle::{Observed, Pod, replace};
 use guardian_core::policy::Policy;
 use guardian_core::reason;
-use guardian_core::request::exclusion::Operation;
 use guardian_core::request::replace as request;
 use guardian_objects::{self as objects, Claim, PersistentVolume, names};
 use k8s_openapi::api::core::v1 as core;

@@ -1,7 +1,7 @@
 //! Shuts a StatefulSet down, and starts it again.
 
 use guardian_cluster::managers;
-use guardian_core::request::exclusion::Operation;
+use guardian_core::exclusion::Operation;
 use guardian_core::request::start::Start;
 use guardian_core::request::{shutdown, wanted_replicas};
 use guardian_objects::retention::{WHEN_SCALED, deletes_claims};

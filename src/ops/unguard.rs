@@ -21,17 +21,9 @@ use super::{check, disable};
 use crate::plumbing::cluster::call;
 use crate::plumbing::emptied;
 use crate::plumbing::failure::Failure;
+use crate::plumbing::leaving::Accepted;
 use crate::plumbing::set::Set;
 use crate::plumbing::{leaving as claim, removal};
-
-/// What the user has accepted.
-#[derive(Clone, Copy)]
-pub(crate) struct Accepted {
-    /// Writes may stop.
-    pub(crate) outage: bool,
-    /// A restart may empty the database.
-    pub(crate) data_loss: bool,
-}
 
 /// What it takes to give one database back.
 pub(crate) struct Plan {
@@ -70,7 +62,7 @@ impl Plan {
     /// Fails if the database would be worse off afterwards in a way that the user has not accepted.
     pub(crate) async fn require_safe(&self, accepted: Accepted, is_dry_run: bool) -> Result<(), Failure> {
         for member in &self.members {
-            claim::look_ahead(&member.set, accepted.data_loss).await?;
+            claim::look_ahead(&member.set, accepted).await?;
             if !accepted.outage {
                 member.require_no_crash_loop().await?;
             }
@@ -95,7 +87,7 @@ impl Plan {
     /// Does what is left to do, and returns what remains of the guardian, in sentences.
     pub(crate) async fn carry_out(&self, accepted: Accepted, report: impl FnMut(&str)) -> Result<Vec<String>, Failure> {
         let sets = Vec::from_iter(self.members.iter().map(|member| member.set.clone()));
-        claim::around(&sets, accepted.data_loss, Box::pin(self.leave(accepted, report))).await
+        claim::around(&sets, accepted, Box::pin(self.leave(accepted, report))).await
     }
 
     async fn leave(&self, accepted: Accepted, mut report: impl FnMut(&str)) -> Result<Vec<String>, Failure> {

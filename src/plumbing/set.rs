@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use guardian_cluster::guard::Guard;
 use guardian_cluster::set_view::SetView;
+use guardian_core::exclusion::Operation;
 use guardian_core::ledger::{Ledger, State};
 use guardian_core::policy::Policy;
-use guardian_core::request::exclusion::Operation;
 use guardian_core::request::{Progress, Requester};
 use guardian_objects::gitops::Advice;
 use guardian_objects::{Pod, StatefulSet, names};

@@ -13,6 +13,7 @@
 //! | `backup`, `dump_source` | which pod is dumped, which backup is restored, trusted or deleted, and the manifests of their schedule |
 //! | `copy`, `drill` | the copies of a StatefulSet for drills, proofs and restores; the incidents of a drill, and what they have lost |
 //! | `exchange` | migrations and restores that replace the data of a running database |
+//! | `exclusion` | which operations may run beside each other |
 //! | `stop`, `role`, `metric`, `probe` | why pods stop, which role each has, and what commands in them measure |
 //! | `capacity`, `priority` | whether disk space or memory is running out, and the PriorityClass of guarded databases |
 //! | `network` | the rules of NetworkPolicies that the guardian's pods and Jobs need |
@@ -41,6 +42,7 @@ pub mod draft;
 pub mod drill;
 pub mod dump_source;
 pub mod exchange;
+pub mod exclusion;
 pub mod failed_start;
 pub mod finding;
 pub mod guard_status;

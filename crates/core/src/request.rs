@@ -4,7 +4,6 @@
 
 pub mod adopt;
 pub mod emptied;
-pub mod exclusion;
 pub mod first_restart;
 pub mod leaving;
 pub mod outage;

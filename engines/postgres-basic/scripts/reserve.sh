@@ -114,7 +114,7 @@ Without the guardian, make room and delete the pod, or follow the note in postgr
 }
 
 # The first check comes while the server starts, and clients can fill a small volume before the next one. So the first six checks
-# of a pod without a reserve wait for the server.
+# of a pod without a reserve wait for the server. Each ends before the next one is due.
 await_first_start() {
   [ -n "$prepared" ] && [ ! -d "$prepared/pg_wal/pgsql_tmp_reserve" ] && [ -z "${GUARDIAN_REMOVE_RESERVE:-}" ] || return 0
   { read -r waits < /guardian/reserve-waits; } 2> /dev/null || waits=0
@@ -122,7 +122,7 @@ await_first_start() {
   folder=$prepared
   end=$(($(date +%s) + 9))
   until has_postmaster && [ "$server_status" = ready ]; do
-    [ "$(date +%s)" -lt $end ] || return 0
+    [ "$(date +%s)" -lt $end ] || exit 0
     sleep 0.2
   done
 }

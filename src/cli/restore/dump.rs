@@ -5,7 +5,7 @@ pub(super) mod set_aside;
 use clap::builder::NonEmptyStringValueParser;
 use guardian_core::backup::jobs::{self, Worker};
 use guardian_core::backup::rights::Rights;
-use guardian_core::request::exclusion::Operation;
+use guardian_core::exclusion::Operation;
 
 use crate::cli::flags::job::AsRestoreJob;
 use crate::cli::flags::target::{self, Target, WithoutVolumes, new_name};

@@ -10,10 +10,10 @@ use guardian_core::backup::steps::{BACKUP, PROOF};
 use guardian_core::backup::stored::{Backup, Hosts, Note};
 use guardian_core::backup::{DUMP, INVENTORY, stall};
 use guardian_core::dump_source::{AS_IT_IS_VARIABLE, Choice};
+use guardian_core::exclusion::Operation;
 use guardian_core::ledger::State;
 use guardian_core::lifecycle::command::{self, Command, Refused};
 use guardian_core::policy::Policy;
-use guardian_core::request::exclusion::Operation;
 
 use super::attempt::Maker;
 use super::damage;
@@ -50,7 +50,11 @@ pub(crate) async fn create(set: &Set, settings: &Settings, cluster: Option<&str>
     let is_by_schedule = !settings.schedules.is_empty();
     // This is not recorded, so that `status` goes on quoting the statement that has waited.
     if is_by_schedule && before.has_blocked_too_often(now()) {
-        return Err("two dumps were ended for blocking the application, so the backup waits for its next schedule".into());
+        return Err(
+            "two dumps were ended for blocking the application, so the backup waits for its next schedule. A Job that you \
+                    start ten minutes after the last of them runs again"
+                .into(),
+        );
     }
     let summary = settings.run(set, BACKUP, async |stop| {
         let (runner, restic, hosts) = (settings.runner(set).await?, Restic::new(stop), Hosts::of(&set.full_name()));

@@ -9,11 +9,11 @@ use guardian_core::backup::loading::{BEGUN, DATABASE_VARIABLE, LoadEnd, REPLACE_
 use guardian_core::backup::stored::Backup;
 use guardian_core::backup::{INVENTORY, LOAD, VERIFY};
 use guardian_core::exchange::crash_loop::crash_loop;
+use guardian_core::exclusion::Operation;
 use guardian_core::ledger::{Load, State};
 use guardian_core::lifecycle::command::Command;
 use guardian_core::policy::Policy;
 use guardian_core::policy::Program;
-use guardian_core::request::exclusion::Operation;
 use guardian_hook::protocol::{Outcome, RunResult};
 use guardian_objects::names;
 

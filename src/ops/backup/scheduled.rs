@@ -1,6 +1,9 @@
-//! Finds the objects of a StatefulSet's schedule in the cluster, so that they can be deleted.
+//! Deletes the objects of a StatefulSet's schedule.
+
+use std::collections::BTreeSet;
 
 use guardian_core::backup::rights::Rights;
+use guardian_core::backup::steps::PROOF;
 use guardian_objects::{CronJob, Object, metadata, names};
 use k8s_openapi::api::core::v1::Namespace;
 use k8s_openapi::api::networking::v1::NetworkPolicy;
@@ -10,40 +13,92 @@ use serde_json::json;
 use super::site::{PROOF_OF, ProofSite};
 use crate::plumbing::set::Set;
 
-/// The CronJobs with all that only they use. A second command finds a CronJob by its RoleBinding in the database's namespace, so those
-/// two come last.
-pub(crate) async fn objects(set: &Set, cron_jobs: &[CronJob]) -> Vec<Object> {
-    let mut all = Vec::new();
-    let mut bindings = Vec::new();
-    for cron_job in cron_jobs {
-        let home = cron_job.namespace();
-        let (stem, step) = cron_job.name().rsplit_once('-').unwrap_or_default();
-        if step == "proof" {
-            all.extend(site_of_proofs(set, cron_job.name()).await);
-        }
-        if cron_job.annotation(names::EGRESS_PORTS).is_some() {
-            all.push(network_policy(home, &format!("{stem}-jobs")));
-        }
-        for object in Rights::all_objects(home, cron_job.name(), &[&set.namespace, &set.cluster.installation]) {
-            let leads_to_cron_job = object.kind() == "RoleBinding" && object.namespace() == set.namespace;
-            if leads_to_cron_job { bindings.push(object) } else { all.push(object) }
-        }
-    }
-    all.extend(cron_jobs.iter().cloned().map(Object::from));
-    all.extend(bindings);
-    all
+/// Deletes objects, and remembers those that stay.
+pub(crate) struct Removal<'a> {
+    set: &'a Set,
+    /// The objects that the caller may not delete. Some may not exist.
+    forbidden: BTreeSet<String>,
+    others: Vec<String>,
 }
 
-/// The namespace with this name if it is for the proofs of this StatefulSet, or else the isolation of a snapshot's copy, unless that runs.
-async fn site_of_proofs(set: &Set, name: &str) -> Option<Object> {
-    let found = Api::<Namespace>::all(set.cluster.client.clone()).get_metadata_opt(name).await.ok().flatten();
-    if found.is_some_and(|found| found.annotations().get(PROOF_OF) == Some(&set.full_name())) {
-        return Some(Object::from_json(json!(Namespace { metadata: metadata(None, name), ..Namespace::default() })));
+impl<'a> Removal<'a> {
+    pub(crate) const fn new(set: &'a Set) -> Self {
+        Self { set, forbidden: BTreeSet::new(), others: Vec::new() }
     }
-    let beside = ProofSite::for_snapshots(set);
-    let has_no_copy =
-        set.cluster.sets(&set.namespace).await.is_ok_and(|sets| sets.iter().all(|other| other.name() != beside.set));
-    has_no_copy.then(|| network_policy(&set.namespace, &beside.name()))
+
+    /// Deletes a CronJob with all that only it uses. A later command finds it by its RoleBinding in the database's namespace, so that stays if the CronJob does.
+    pub(crate) async fn cron_job(&mut self, cron_job: &CronJob) {
+        let Set { cluster, namespace, .. } = self.set;
+        let home = cron_job.namespace();
+        if !self.delete(&cron_job.clone().into()).await {
+            return;
+        }
+        for object in Rights::all_objects(home, cron_job.name(), &[namespace, &cluster.installation]) {
+            self.delete(&object).await;
+        }
+        let (stem, step) = cron_job.name().rsplit_once('-').unwrap_or_default();
+        if cron_job.annotation(names::EGRESS_PORTS).is_some() {
+            self.delete(&network_policy(home, &format!("{stem}-jobs"))).await;
+        }
+        if step == PROOF {
+            self.namespace_of_proofs(cron_job.name()).await;
+            self.isolation_of_snapshots().await;
+        }
+    }
+
+    /// A PVC that a killed proof has left may have the folder of the original, which its deletion would delete too.
+    async fn namespace_of_proofs(&mut self, name: &str) {
+        let cluster = &self.set.cluster;
+        match Api::<Namespace>::all(cluster.client.clone()).get_metadata_opt(name).await {
+            Ok(Some(found)) if found.annotations().get(PROOF_OF) == Some(&self.set.full_name()) => {}
+            Ok(_) => return,
+            Err(_) => {
+                return self.others.push(format!("The namespace {name} for its proofs, if that exists. You may not read it."));
+            }
+        }
+        if cluster.claims(name).await.is_ok_and(|claims| claims.is_empty()) {
+            self.delete(&Object::from_json(json!(Namespace { metadata: metadata(None, name), ..Namespace::default() }))).await;
+        } else {
+            self.others.push(format!(
+                "The namespace {name}, in which a proof may have left PVCs. Read docs/copies.md before you delete it."
+            ));
+        }
+    }
+
+    /// The NetworkPolicy has to outlast the pods of a copy.
+    async fn isolation_of_snapshots(&mut self) {
+        let Set { cluster, namespace, .. } = self.set;
+        let site = ProofSite::for_snapshots(self.set);
+        if cluster.sets(namespace).await.is_ok_and(|sets| sets.iter().all(|other| other.name() != site.set)) {
+            self.delete(&network_policy(namespace, &site.name())).await;
+        } else {
+            let copy = format!("The copy {} of an unfinished proof", site.set);
+            self.others.push(format!("{copy}. Delete the ConfigMap {}, and then the NetworkPolicy of that name.", site.name()));
+        }
+    }
+
+    /// Returns whether the object is gone.
+    pub(crate) async fn delete(&mut self, object: &Object) -> bool {
+        let Err(error) = self.set.cluster.delete(object).await else { return true };
+        if error.code() == Some(403) {
+            let place = if object.namespace().is_empty() { String::new() } else { format!(" in {}", object.namespace()) };
+            self.forbidden.insert(format!("{} {}{place}", object.kind(), object.name()));
+        } else {
+            self.others.push(format!("A part of its schedule: {error}."));
+        }
+        false
+    }
+
+    /// What stays, in sentences.
+    pub(crate) fn remains(mut self) -> Vec<String> {
+        if !self.forbidden.is_empty() {
+            let objects = Vec::from_iter(self.forbidden).join(", ");
+            self.others.push(format!(
+                "These parts of its schedule, as far as they exist. Ask an administrator to delete them: {objects}."
+            ));
+        }
+        self.others
+    }
 }
 
 fn network_policy(namespace: &str, name: &str) -> Object {

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use guardian_core::exchange::{self, Server, VolumeChoices};
+use guardian_core::exclusion::Operation;
 use guardian_core::ledger::{Exchange, SideName};
 use guardian_core::policy::Policy;
-use guardian_core::request::exclusion::Operation;
 use guardian_core::{guard_status, recognition};
 use guardian_objects::{ConfigMap, Container, Object, Service, StatefulSet, names};
 use kube::api::ListParams;

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use guardian_core::exclusion::Operation;
 use guardian_core::ledger::{Exchange, ExchangeStage as Stage, Ledger, State, Verdict};
 use guardian_core::reason;
-use guardian_core::request::exclusion::Operation;
 use guardian_objects::{StatefulSet, named};
 
 use super::{Driver, begin, preflight, random_id};

@@ -79,7 +79,7 @@ impl Backups {
 }
 
 async fn has_succeeded(set: &Set, step: &str) -> Result<bool, Failure> {
-    Ok(set.ledger().await?.state.backups.get(step).is_some_and(|run| run.succeeded.is_some()))
+    Ok(set.ledger().await?.state.backups.get(step).is_some_and(|run| run.succeeded.is_some() && !run.is_of_earlier_schedule))
 }
 
 /// The manifests that replace a schedule of an earlier `guard` which has never worked. Any other schedule stays.

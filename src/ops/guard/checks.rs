@@ -38,6 +38,16 @@ pub(super) async fn before_restart(named: &Set, members: &mut [Member]) -> Resul
     Ok(())
 }
 
+/// Fails if the replacement of all pods would empty the database.
+pub(super) async fn require_lasting_data(named: &Set, members: &[Member]) -> Result<(), Failure> {
+    let around = stored::objects(&named.cluster, &named.namespace).await?;
+    let mut outlooks = Vec::new();
+    for Member { set, policy, .. } in members {
+        outlooks.push(emptied::outlook(set, Some(policy), &around, |_| true).await?);
+    }
+    emptied::refuse(&outlooks, false)
+}
+
 /// A restart that has begun goes on in spite of a failed check, because a pod that is restarting fails it. Each step waits for the pods.
 pub(super) fn require_passed(members: &[Member], accepts_loss: bool) -> Result<(), Failure> {
     emptied::refuse(members.iter().map(|member| &member.outlook), accepts_loss)?;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use guardian_core::backup::LOAD;
 use guardian_core::exchange::crash_loop::{advice_to_set_aside, crash_loop, runs_steadily};
-use guardian_objects::names;
+use guardian_objects::Pod;
 
 use super::member::Member;
 use super::restart;
@@ -28,25 +28,34 @@ pub(super) struct Crashed {
 }
 
 impl Crashed {
-    /// `None` if a primary serves, if all pods are guarded, or if no restore could follow. The members must have run their checks.
-    pub(super) async fn find(members: &[Member]) -> Result<Option<Self>, Failure> {
-        let mut crash = None;
+    /// `None` if a pod may be a working primary, if all pods are guarded, or if no restore could follow.
+    pub(super) async fn find(members: &mut [Member]) -> Result<Option<Self>, Failure> {
+        let mut crashes = Vec::new();
         let mut running = Vec::new();
         let mut is_guarded = true;
-        for member @ Member { set, policy, .. } in members {
-            let pods = set.view().await?.pods;
+        for Member { set, policy, .. } in members.iter() {
+            let view = set.view().await?;
             let server = container(set, policy, None);
-            let steady = Vec::from_iter(pods.values().filter(|pod| runs_steadily(pod, server, now())));
-            let may_have_primary = !steady.is_empty() && (policy.role.is_none() || !member.primaries().is_empty());
-            if may_have_primary || !policy.tasks.contains_key(LOAD) {
+            let (steady, down): (Vec<&Pod>, Vec<&Pod>) = view.pods.values().partition(|pod| runs_steadily(pod, server, now()));
+            is_guarded &= !restart::is_needed(set)
+                && view.pods.iter().all(|(ordinal, pod)| !restart::lacks_our_part(&view.set, *ordinal, pod));
+            running.push(Vec::from_iter(steady.iter().map(|pod| pod.name().to_owned())));
+            let order_in_group = policy.group.as_ref().map(|group| group.order);
+            crashes.extend(
+                crash_loop(down)
+                    .filter(|_| policy.tasks.contains_key(LOAD))
+                    .map(|why| (order_in_group, why, set.name().to_owned())),
+            );
+        }
+        // The StatefulSet with the primary is the last one of its group.
+        let Some((_, why, set)) = crashes.into_iter().max().filter(|_| !is_guarded) else { return Ok(None) };
+        for (member, pods) in members.iter_mut().zip(&running).filter(|(_, pods)| !pods.is_empty()) {
+            member.run_checks().await?;
+            if !pods.iter().all(|pod| member.is_replica(pod)) {
                 return Ok(None);
             }
-            is_guarded &= !restart::is_needed(set) && pods.values().all(|pod| pod.label(names::GUARDED).is_some());
-            running.extend(steady.iter().map(|pod| pod.name().to_owned()));
-            // The StatefulSet with the primary is the last one.
-            crash = crash_loop(pods.values()).map(|why| (why, set.name().to_owned())).or(crash);
         }
-        Ok(crash.filter(|_| !is_guarded).map(|(why, set)| Self { why, set, running }))
+        Ok(Some(Self { why, set, running: running.concat() }))
     }
 
     /// A replica may not start again without its primary, and it has newer data than any backup.
@@ -76,7 +85,7 @@ impl Crashed {
 pub(super) async fn replace_pods(members: &[Member], report: &mut impl FnMut(&str)) -> Result<(), Failure> {
     for member in members {
         if let Some(obstacle) = restart::try_out(member, report).await? {
-            return Err(format!("{obstacle}. No pod was restarted").into());
+            return Err(restart::exclude_after(members, &format!("{obstacle}. No pod was restarted")).await);
         }
     }
     for Member { set, .. } in members {

@@ -81,6 +81,11 @@ impl Member {
         restart_order::primaries(&self.policy, &self.roles)
     }
 
+    /// Whether this pod has reported a role, and is no primary.
+    pub(super) fn is_replica(&self, pod: &str) -> bool {
+        self.roles.iter().any(|reported| reported.pod == pod && !self.policy.is_primary(&reported.role))
+    }
+
     /// The primaries that still have to restart.
     pub(crate) fn primaries_left(&self) -> impl Iterator<Item = &str> {
         self.primaries().into_iter().filter(|primary| self.left.iter().any(|pod| pod == primary))

@@ -57,13 +57,19 @@ pub(super) fn lacks_our_part(set: &StatefulSet, ordinal: u32, pod: &Pod) -> bool
 /// are excluded from their policies. Otherwise, the next change of their templates would stop them.
 pub(super) async fn database(members: &[Member], report: &mut impl FnMut(&str)) -> Result<(), Failure> {
     let Some(obstacle) = restart_until_obstacle(members, report).await? else { return Ok(()) };
+    Err(exclude_after(members, &obstacle).await)
+}
+
+/// Excludes the members that are not guarded, and returns the failure that says so.
+pub(super) async fn exclude_after(members: &[Member], obstacle: &str) -> Failure {
     let mut excluded = Vec::new();
     for member in members {
-        if exclude_unless_written(&member.set).await? {
-            excluded.push(member.set.name());
+        match exclude_unless_written(&member.set).await {
+            Ok(is_excluded) => excluded.extend(is_excluded.then(|| member.set.name())),
+            Err(error) => return error,
         }
     }
-    Err(format!("{obstacle}. No policy applies to {} until you repeat this command", excluded.join(", ")).into())
+    format!("{obstacle}. No policy applies to {} until you repeat this command", excluded.join(", ")).into()
 }
 
 async fn restart_until_obstacle(members: &[Member], report: &mut impl FnMut(&str)) -> Result<Option<String>, Failure> {

@@ -1,12 +1,11 @@
 //! Ends the backups and the reserves of a database that leaves the guardian. Each function returns sentences about what remains.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use guardian_core::backup::steps::LOG;
 use guardian_core::ledger;
 use guardian_core::request::leaving;
-use guardian_objects::{ConfigMap, Object, names};
+use guardian_objects::{ConfigMap, names};
 
 use super::member::Member;
 use crate::ops::backup::{postgres, scheduled};
@@ -17,31 +16,23 @@ use crate::plumbing::set::Set;
 /// Deletes the CronJobs with their permissions and announcements, and resets `wal_keep_size`. No backup is deleted.
 pub(super) async fn after_ending_backups(member: &Member) -> Vec<String> {
     let set = &member.set;
-    let mut remains = Vec::new();
-    let mut manifests = scheduled::objects(set, &member.cron_jobs).await;
-    for name in &member.announcements {
-        manifests.extend(set.cluster.read::<ConfigMap>(&set.namespace, name).await.ok().flatten().map(Into::into));
+    let mut removal = scheduled::Removal::new(set);
+    for cron_job in &member.cron_jobs {
+        removal.cron_job(cron_job).await;
     }
-    if member.cron_jobs.is_empty() && !manifests.is_empty() {
+    for name in &member.announcements {
+        if let Ok(Some(announcement)) = set.cluster.read::<ConfigMap>(&set.namespace, name).await {
+            removal.delete(&announcement.into()).await;
+        }
+    }
+    let mut remains = removal.remains();
+    if member.has_backups() && member.cron_jobs.is_empty() {
         remains.push(
-            "The CronJobs of its backups, which you may not see. They fail from now on, so ask an administrator to delete them."
+            "The CronJobs of its backups, which you may not see. They fail from now on, so ask an administrator to repeat this command."
                 .to_owned(),
         );
     }
-    let mut forbidden = BTreeSet::new();
-    for manifest in &manifests {
-        match set.cluster.delete(manifest).await {
-            Err(error) if error.code() == Some(403) => drop(forbidden.insert(describe(manifest))),
-            Err(error) => remains.push(format!("A part of its schedule: {error}.")),
-            Ok(()) => {}
-        }
-    }
-    if !forbidden.is_empty() {
-        let objects = Vec::from_iter(forbidden).join(", ");
-        remains
-            .push(format!("These parts of its schedule, as far as they exist. Ask an administrator to delete them: {objects}."));
-    }
-    if !manifests.is_empty() {
+    if member.has_backups() {
         remains.push(
             "Its backups and their Secret. You can restore them as docs/without-the-guardian.md shows. If Git has the output of \
              `guardian backup schedule`, remove it there."
@@ -55,11 +46,6 @@ pub(super) async fn after_ending_backups(member: &Member) -> Vec<String> {
         ));
     }
     remains
-}
-
-fn describe(object: &Object) -> String {
-    let place = if object.namespace().is_empty() { String::new() } else { format!(" in {}", object.namespace()) };
-    format!("{} {}{place}", object.kind(), object.name())
 }
 
 async fn forget_schedule(Member { set, policy, .. }: &Member) -> Result<(), Failure> {

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use guardian_core::exclusion::Operation;
 use guardian_core::ledger::{Exchange, ExchangeStage, Ledger, Load, Replacement, Replay, Shutdown, State};
-use guardian_core::request::exclusion::Operation;
 use guardian_objects::names;
 use guardian_testing::sim::Resource;
 use guardian_testing::{Api, Fault};
@@ -17,7 +17,7 @@ const LEDGER: &str = "guardian-ledger-db";
 const POLICY: &str =
     "apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\nselector: {matchLabels: {app: db}}\nfrom: postgres-basic\n";
 
-/// The second operations, in the order of the columns below. The last column is the controller's update.
+/// The second operations, in the order of the columns of a row. The last column is the controller's update.
 const COMMANDS: [&str; 10] = [
     "backup create db",
     "restore dump db --backup latest --replace --yes",
@@ -41,58 +41,6 @@ struct First {
     /// `x` where the second operation is refused, `.` where it is not, and `w` where it waits.
     row: &'static str,
 }
-
-const FIRSTS: [First; 9] = [
-    First {
-        record: |state| open(state, "command", "tasks.dump"),
-        words: "a dump is running",
-        way_on: "stop its Job",
-        row: "wxxxxx..xx.",
-    },
-    First { record: begin_load, words: "a restore has been running", way_on: "since", row: "xxxxxxxxxx." },
-    First {
-        record: |state| drop(state.begin_load(Load::default())),
-        words: "is incomplete",
-        way_on: "--replace",
-        row: "x.....x.xx.",
-    },
-    First {
-        record: |state| exchange(state, true, ExchangeStage::Filling),
-        words: "goes on if",
-        way_on: "guardian restore continue",
-        row: "xxxxx.xxxxx",
-    },
-    First {
-        record: |state| exchange(state, false, ExchangeStage::Awaiting),
-        words: "goes on if",
-        way_on: "guardian migrate undo",
-        row: ".xxxxxxxxxx",
-    },
-    First {
-        record: |state| state.replacement = Some(Replacement { ordinal: 1, ..Replacement::default() }),
-        words: "are being replaced",
-        way_on: "guardian volume replace",
-        row: "........xx.",
-    },
-    First {
-        record: |state| state.shutdown = Some(Shutdown { left: 2, ..Shutdown::default() }),
-        words: "is shutting down",
-        way_on: "guardian start",
-        row: ".xxxxxx.xx.",
-    },
-    First {
-        record: |state| state.leaving = Some(Timestamp::now()),
-        words: "is leaving the guardian",
-        way_on: "guardian guard",
-        row: ".xxxxxxx...",
-    },
-    First {
-        record: |state| open(state, "update", "recreate"),
-        words: "nothing was changed, because",
-        way_on: "",
-        row: "...........",
-    },
-];
 
 fn open(state: &mut State, scenario: &str, hook: &str) {
     let episode = guardian_core::ledger::Episode {
@@ -142,7 +90,7 @@ fn world() -> World {
         let claim = json!({"metadata": {"labels": {"app": "db"}}});
         world.put("v1", "persistentvolumeclaims", "shop", &format!("data-db-{ordinal}"), claim);
     }
-    (0..100).for_each(|_| world.api.fail_next("EXEC", Fault::Status(403)));
+    (0..1000).for_each(|_| world.api.fail_next("EXEC", Fault::Status(403)));
     world
 }
 
@@ -160,28 +108,118 @@ fn database(world: &World) -> Vec<Value> {
     objects.into_iter().map(read).chain([world.stored("db")]).collect()
 }
 
-#[test]
-fn each_operation_is_refused_beside_those_that_it_would_harm_and_names_the_way_on() {
+fn check_row(First { record, words, way_on, row }: &First) {
+    let world = world();
+    let before = database(&world);
     let mut wrong = Vec::new();
-    for First { record, words, way_on, row } in FIRSTS {
-        for (line, cell) in COMMANDS.into_iter().zip(row.chars()).filter(|(_, cell)| *cell != 'w') {
-            // An undo that is admitted goes on to stop the pods, which only a real cluster does.
-            if line.contains("undo") && cell == '.' {
-                continue;
-            }
-            let world = world();
-            store_ledger(&world.api, record);
-            let before = database(&world);
-            let done = run(&world, line);
-            let is_refused = done.code == Some(1) && done.stderr.contains(words) && done.stderr.contains(way_on);
-            if is_refused != (cell == 'x') || database(&world) != before {
-                wrong.push(format!("`{line}` beside \"{words}\" should be {cell}: {}", done.stderr));
-            }
+    for (line, cell) in COMMANDS.into_iter().zip(row.chars()).filter(|(_, cell)| *cell != 'w') {
+        // An undo that is admitted goes on to stop the pods, which only a real cluster does.
+        if line.contains("undo") && cell == '.' {
+            continue;
         }
-        let may_update = store_ledger(&World::new().api, record).admit(Operation::Update, "shop", "db", Timestamp::now()).is_ok();
-        assert_eq!(may_update, row.ends_with('.'), "an update beside \"{words}\"");
+        store_ledger(&world.api, *record);
+        let done = run(&world, line);
+        let is_refused = done.code == Some(1) && done.stderr.contains(words) && done.stderr.contains(way_on);
+        if is_refused != (cell == 'x') || database(&world) != before {
+            wrong.push(format!("`{line}` should be {cell}: {}", done.stderr));
+        }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    let may_update = store_ledger(&world.api, *record).admit(Operation::Update, "shop", "db", Timestamp::now()).is_ok();
+    assert_eq!(may_update, row.ends_with('.'), "the controller's update");
+}
+
+#[test]
+fn beside_a_dump() {
+    check_row(&First {
+        record: |state| open(state, "command", "tasks.dump"),
+        words: "a dump is running",
+        way_on: "stop its Job",
+        row: "wxxxxx..xx.",
+    });
+}
+
+#[test]
+fn beside_a_load() {
+    check_row(&First { record: begin_load, words: "a restore has been running", way_on: "since", row: "xxxxxxxxxx." });
+}
+
+#[test]
+fn beside_a_failed_load() {
+    check_row(&First {
+        record: |state| drop(state.begin_load(Load::default())),
+        words: "is incomplete",
+        way_on: "--replace",
+        row: "x.....x.xx.",
+    });
+}
+
+#[test]
+fn beside_a_restore_that_sets_files_aside() {
+    check_row(&First {
+        record: |state| exchange(state, true, ExchangeStage::Filling),
+        words: "goes on if",
+        way_on: "guardian restore continue",
+        row: "xxxxx.xxxxx",
+    });
+}
+
+#[test]
+fn beside_a_migration_that_awaits_its_release() {
+    check_row(&First {
+        record: |state| exchange(state, false, ExchangeStage::Awaiting),
+        words: "goes on if",
+        way_on: "guardian migrate undo",
+        row: ".xxxxxxxxxx",
+    });
+}
+
+#[test]
+fn beside_a_replacement() {
+    check_row(&First {
+        record: |state| state.replacement = Some(Replacement { ordinal: 1, ..Replacement::default() }),
+        words: "are being replaced",
+        way_on: "guardian volume replace",
+        row: "........xx.",
+    });
+}
+
+#[test]
+fn beside_a_shutdown() {
+    check_row(&First {
+        record: |state| state.shutdown = Some(Shutdown { left: 2, asked: Timestamp::now(), ..Shutdown::default() }),
+        words: "is shutting down",
+        way_on: "guardian start",
+        row: ".xxxxxx.xx.",
+    });
+}
+
+#[test]
+fn beside_a_way_out() {
+    check_row(&First {
+        record: |state| state.leaving = Some(Timestamp::now()),
+        words: "is leaving the guardian",
+        way_on: "guardian guard",
+        row: ".xxxxxxx...",
+    });
+}
+
+#[test]
+fn beside_a_guarded_update() {
+    check_row(&First {
+        record: |state| open(state, "update", "recreate"),
+        words: "nothing was changed, because",
+        way_on: "",
+        row: "w..........",
+    });
+}
+
+#[test]
+fn a_dump_needs_only_the_flag_that_loses_no_data() {
+    let world = world();
+    store_ledger(&world.api, |state| open(state, "command", "tasks.dump"));
+    assert!(run(&world, "unguard db --dry-run").stderr.contains("add --accept-outage"));
+    assert_eq!(run(&world, "unguard db --dry-run --accept-outage").code, Some(0));
 }
 
 #[test]

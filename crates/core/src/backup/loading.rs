@@ -23,6 +23,14 @@ pub enum LoadEnd {
     Incomplete,
 }
 
+impl Episode {
+    /// Whether it runs the task `dump`.
+    #[must_use]
+    pub fn is_dump(&self) -> bool {
+        self.hook == DUMP
+    }
+}
+
 impl State {
     /// The load that is in progress.
     #[must_use]
@@ -33,7 +41,7 @@ impl State {
     /// A dump that is in progress.
     #[must_use]
     pub fn running_dump(&self) -> Option<&Episode> {
-        self.episodes.values().find(|episode| episode.hook == DUMP)
+        self.episodes.values().find(|episode| episode.is_dump())
     }
 
     /// The load that has failed after it had begun to change the database.

@@ -95,7 +95,8 @@ impl State {
         self.announced = None;
         self.restorable = None;
         if let Some(time) = last_backup {
-            self.end_step(BACKUP, time, true);
+            let run = TaskRun { at: time, succeeded: Some(time), is_of_earlier_schedule: true, ..TaskRun::default() };
+            self.backups.insert(BACKUP.to_owned(), run);
         }
     }
 
@@ -104,6 +105,7 @@ impl State {
         let run = self.backups.entry(step.to_owned()).or_default();
         (run.at, run.failed) = (began, !has_succeeded);
         run.slept = None;
+        run.is_of_earlier_schedule &= !has_succeeded;
         run.succeeded = run.succeeded.max(has_succeeded.then_some(began));
     }
 

@@ -34,6 +34,9 @@ pub struct TaskRun {
     /// For a step of backups: the [generation](crate::backup::steps::generation) of its CronJob.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub generation: u32,
+    /// For the backup: whether its last success is from before `unguard`, and so says nothing about the present schedule.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_of_earlier_schedule: bool,
     /// For the backup: when its dumps were ended for blocking the application, since it was last due.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub blocked: Vec<Timestamp>,

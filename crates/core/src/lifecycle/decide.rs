@@ -18,10 +18,10 @@ use super::upkeep::{
     self, backups, budget, capacity, exchange, expansion, inspection, lost_data, pinned, protection, readiness, roles, stuck,
     switching, topology, writes,
 };
+use crate::exclusion::Operation;
 use crate::ledger::State;
 use crate::policy::Policy;
 use crate::reason;
-use crate::request::exclusion::Operation;
 
 /// All scenarios by priority: if two exclude each other, the first one wins.
 const SCENARIOS: &[Scenario] = &[

@@ -1,14 +1,16 @@
 //! The one table of which operations may run beside each other on a database.
 //!
 //! An operation asks in the same write of the ledger that records it, so two commands cannot both pass. That record is its claim, and
-//! it stays if the command is killed.
+//! it stays if the command is killed. Only a shutdown is recorded by the controller, a moment after its command has asked.
 
 use jiff::{SignedDuration, Timestamp};
 
 use crate::ledger::State;
+use crate::ledger::names::SHUTDOWN;
 
-/// A command that leaves has excluded its StatefulSet from all policies by then, which refuses every other operation.
-const LEAVING_LASTS: SignedDuration = SignedDuration::from_mins(10);
+/// The claim of a way out or of a shutdown can outlast its operation, and so it ends by itself. By then, the StatefulSet is excluded from
+/// all policies or has no pods, unless a hook of its shutdown still runs.
+const LAPSES_AFTER: SignedDuration = SignedDuration::from_mins(10);
 
 /// What a command or the controller is about to begin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -89,10 +91,12 @@ impl State {
             let go_on = format!("`guardian volume replace {target} --pod {pod}` goes on with that");
             (Claim::Replacement, format!("the volumes of pod {pod} are being replaced: {go_on}"))
         });
-        let shutdown = self.shutdown.as_ref().filter(|shutdown| shutdown.left > 0);
+        let is_recent = |since: Timestamp| now.duration_since(since) < LAPSES_AFTER;
+        let runs_hook = self.episodes.values().any(|episode| episode.scenario == SHUTDOWN);
+        let shutdown = self.shutdown.as_ref().filter(|shutdown| shutdown.left > 0 && (runs_hook || is_recent(shutdown.asked)));
         let shutdown =
             shutdown.map(|_| (Claim::Shutdown, format!("the database is shutting down: `guardian start {target}` cancels that")));
-        let leaving = self.leaving.filter(|since| now.duration_since(*since) < LEAVING_LASTS);
+        let leaving = self.leaving.filter(|since| is_recent(*since));
         let leaving = leaving.map(|_| {
             let ways = format!("`guardian unguard {target}` goes on with that, and `guardian guard {target}` takes it back");
             (Claim::Leaving, format!("the database is leaving the guardian: {ways}"))
@@ -107,12 +111,16 @@ mod tests {
     use crate::ledger::Shutdown;
 
     #[test]
-    fn a_finished_shutdown_and_the_claim_of_a_killed_unguard_hold_up_no_restore() {
+    fn a_shutdown_that_is_over_and_the_claim_of_a_killed_unguard_hold_up_no_restore() {
         let now = Timestamp::UNIX_EPOCH + SignedDuration::from_hours(1);
-        let shutting_down = |left| State { shutdown: Some(Shutdown { left, ..Shutdown::default() }), ..State::default() };
-        let leaving = |minutes| State { leaving: Some(now - SignedDuration::from_mins(minutes)), ..State::default() };
+        let ago = |minutes| now - SignedDuration::from_mins(minutes);
+        let shutdown = |left, minutes| State {
+            shutdown: Some(Shutdown { left, asked: ago(minutes), ..Shutdown::default() }),
+            ..State::default()
+        };
+        let leaving = |minutes| State { leaving: Some(ago(minutes)), ..State::default() };
         for (state, is_admitted) in
-            [(shutting_down(1), false), (shutting_down(0), true), (leaving(9), false), (leaving(10), true)]
+            [(shutdown(1, 9), false), (shutdown(0, 9), true), (shutdown(1, 10), true), (leaving(9), false), (leaving(10), true)]
         {
             assert_eq!(state.admit(Operation::Exchange, "shop", "db", now).is_ok(), is_admitted, "{state:?}");
         }
