@@ -4,14 +4,13 @@ use std::time::Duration;
 
 use clap::{ArgMatches, Args as _, FromArgMatches as _, ValueEnum};
 use guardian_core::exchange::{self, Kind};
-use guardian_core::exclusion::Operation;
 use guardian_core::ledger::{Exchange, ExchangeStage, SideName};
 
 use super::flags::duration;
 use super::flags::schedule::moved;
 use super::flags::target::Target;
 use super::output::confirm::confirm;
-use crate::ops::exchange::{Driver, deadline, dump, migration, record, restore};
+use crate::ops::exchange::{Driver, begin, deadline, dump, migration, record, restore};
 use crate::plumbing::cluster::Cluster;
 use crate::plumbing::connection::Connection;
 use crate::plumbing::failure::Failure;
@@ -119,7 +118,7 @@ impl Flags {
         if !exchange.is_open()
             && let Ok(set) = Set::open(cluster, namespace, &self.target.set).await
         {
-            set.look_ahead(Operation::Exchange).await.map_err(|why| format!("nothing was changed, because {why}"))?;
+            begin::look_ahead(&set).await?;
         }
         if let Some(opened) = exchange.opened.filter(|_| exchange.target == SideName::New) {
             let what = format!(

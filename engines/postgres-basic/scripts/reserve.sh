@@ -49,6 +49,14 @@ lift_brake() {
 
 finish_without_brake() { lift_brake; finish "$1"; }
 
+# On a busy node, the clients of a new database can take that room before the first check. It then gets what is left.
+had_room_at_first_start() {
+  # shellcheck disable=SC3013 # dash and BusyBox have -nt.
+  $is_early_check && [ "$folder/PG_VERSION" -nt /guardian/reserve-folder ] || return 1
+  own_kib=$(du -sk "$folder/" 2> /dev/null) || true
+  [ $((free_mib + (${own_kib%%[!0-9]*} + 0 >> 10))) -ge $((16 * segment_mib)) ]
+}
+
 # A standby gets the folder also without room, because it may become the primary of a full volume.
 create_folder() {
   obstacle=$(why_never_a_reserve)
@@ -56,7 +64,7 @@ create_folder() {
   obstacle='the hook init of this pod could not release one. It needs PGDATA, and a restart with this version of the policy'
   [ -n "$prepared" ] && [ "$(readlink -f "$prepared")" = "$(readlink -f "$folder")" ] || return 1
   obstacle=$(why_no_room_for_reserve)
-  [ -z "$obstacle" ] || { is_in_standby_mode && [ "$volume_mib" -ge $((16 * segment_mib)) ]; } || return 1
+  [ -z "$obstacle" ] || { is_in_standby_mode && [ "$volume_mib" -ge $((16 * segment_mib)) ]; } || had_room_at_first_start || return 1
   mkdir "$reserve"
 }
 
@@ -119,7 +127,7 @@ await_first_start() {
   [ -n "$prepared" ] && [ ! -d "$prepared/pg_wal/pgsql_tmp_reserve" ] && [ -z "${GUARDIAN_REMOVE_RESERVE:-}" ] || return 0
   { read -r waits < /guardian/reserve-waits; } 2> /dev/null || waits=0
   [ "$waits" -lt 6 ] && { echo $((waits + 1)) | tee /guardian/reserve-waits; } > /dev/null 2>&1 || return 0
-  folder=$prepared
+  folder=$prepared is_early_check=true
   end=$(($(date +%s) + 9))
   until has_postmaster && [ "$server_status" = ready ]; do
     [ "$(date +%s)" -lt $end ] || exit 0
@@ -128,7 +136,7 @@ await_first_start() {
 }
 
 export PGOPTIONS="${PGOPTIONS:-} -c statement_timeout=3s -c synchronous_commit=local"
-has_changed=false was_braked=false
+has_changed=false was_braked=false is_early_check=false
 { read -r prepared < /guardian/reserve-folder; } 2> /dev/null || prepared=''
 await_first_start
 if find_server; then folder=$data_directory; else folder=${prepared:-${PGDATA:-}}; fi

@@ -44,7 +44,7 @@ pub(crate) async fn members(primary: &Set) -> Result<Vec<Member>, Failure> {
     for name in [primary.name()].into_iter().chain(group.into_iter().filter(|name| *name != primary.name())) {
         let set = Set::open(cluster, namespace, name).await?;
         let view = set.view().await?;
-        set.look_ahead(Operation::Exchange).await.map_err(|why| format!("nothing was changed, because {why}"))?;
+        look_ahead(&set).await?;
         require_guarded(&set.object, namespace)?;
         if view.pods.values().any(|pod| pod.label(names::GUARDED).is_none()) {
             return Err(not_guarded(namespace, name));
@@ -55,6 +55,11 @@ pub(crate) async fn members(primary: &Set) -> Result<Vec<Member>, Failure> {
         members.push(Member { policy: set.policy(&set.observe().await?).await?, set });
     }
     Ok(members)
+}
+
+/// Fails if another operation excludes an exchange. That explains more than what a stopped or half-loaded server answers.
+pub(crate) async fn look_ahead(set: &Set) -> Result<(), Failure> {
+    Ok(set.look_ahead(Operation::Exchange).await.map_err(|why| format!("nothing was changed, because {why}"))?)
 }
 
 /// Fails if the template lacks the guardian's part, or if a command has begun to remove that.

@@ -23,8 +23,8 @@ use guardian_core::guard_status;
 use plan::Plan;
 pub(crate) use prepare::Prepared;
 
-use super::Driver;
 use super::database::Database;
+use super::{Driver, begin};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::isolation;
 use crate::plumbing::manifests::Document;
@@ -62,6 +62,9 @@ pub(crate) enum Ended {
 
 impl Migration<'_> {
     pub(crate) async fn rehearse(&self, set: Set) -> Result<Ended, Failure> {
+        if self.executes {
+            begin::look_ahead(&set).await?;
+        }
         let (cluster, namespace) = (set.cluster.clone(), Usage::REHEARSAL.new_namespace());
         let plan = Plan::of(set, self, &namespace).await?;
         let prepared = if self.executes { Some(Box::new(Box::pin(Prepared::of(&plan, self)).await?)) } else { None };

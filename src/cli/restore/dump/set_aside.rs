@@ -43,6 +43,7 @@ pub(super) async fn run(args: &Args, set: Set) -> Result<(), Failure> {
     let result = match Box::pin(dump::repeat(&set, &request)).await? {
         Some(result) => result,
         None => {
+            begin::look_ahead(&set).await?;
             begin::require_guarded(&set.object, &set.namespace)?;
             let runner = Runner::of(set).await?;
             let plan = Box::pin(Plan::of(&runner, &request)).await?;
