@@ -56,7 +56,7 @@ more_checks() {
   local check
   install copy new-secret
   for check in ${CHECKS:-accounts_work group_member exact_copy digests one_database released_dump replacement late_writer refusals limited_login omissions replica $product \
-    position copy_source renames blocking options temporary_server monitor shortages identity passwords stored_passwords certificate ${product}_upgrade}; do
+    position copy_source renames blocking select_limit options temporary_server monitor shortages identity passwords stored_passwords certificate ${product}_upgrade}; do
     "check_$check"
     echo "ok: ${check//_/ }, after $SECONDS s"
   done

@@ -15,13 +15,23 @@ use super::cluster::Cluster;
 use super::copy::storage_classes;
 use super::failure::Failure;
 
+/// The namespace and the name of each ServiceAccount of our Jobs that has a RoleBinding in this namespace.
+pub(crate) async fn accounts_with_rights_in(cluster: &Cluster, namespace: &str) -> Result<Vec<(String, String)>, Failure> {
+    let bindings: Vec<RoleBinding> = cluster.list("RoleBindings", namespace, &ListParams::default()).await?;
+    let account = |binding: &RoleBinding| {
+        let name = binding.name_any();
+        let (home, account) = name.strip_prefix("guardian:")?.split_once(':')?;
+        Some((home.to_owned(), account.to_owned()))
+    };
+    Ok(bindings.iter().filter_map(account).collect())
+}
+
 /// The CronJobs that may make backups in a namespace. Their RoleBindings tell in which namespaces they are.
 pub(crate) async fn cron_jobs_for(cluster: &Cluster, namespace: &str) -> Result<Vec<CronJob>, Failure> {
     let all = ListParams::default();
-    let bindings: Vec<RoleBinding> = cluster.list("RoleBindings", namespace, &all).await?;
-    let home = |binding: &RoleBinding| Some(binding.name_any().strip_prefix("guardian:")?.split_once(':')?.0.to_owned());
+    let accounts = accounts_with_rights_in(cluster, namespace).await?;
     let mut found = Vec::new();
-    for home in BTreeSet::from_iter(bindings.iter().filter_map(home)) {
+    for home in BTreeSet::from_iter(accounts.into_iter().map(|(home, _)| home)) {
         found.extend(cluster.read_all::<CronJob>("CronJobs", &home, &all).await?);
     }
     Ok(found)

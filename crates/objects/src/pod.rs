@@ -39,6 +39,7 @@ models! {
         exit_code: Option<i64> = "/exitCode";
         reason: &str = "/reason";
         message: &str = "/message";
+        started_at: Option<Timestamp> = "/startedAt";
         finished_at: Option<Timestamp> = "/finishedAt";
     }
 }

@@ -82,6 +82,15 @@ check_blocking() {
   sql leader -e 'select count(extra) from archive.big; drop database archive' > /dev/null
 }
 
+check_select_limit() {
+  sql leader shop -e "create table limited (note text); insert into limited values ('row'), ('row')"
+  for _ in {1..9}; do sql leader shop -e 'insert into limited select * from limited'; done
+  sql leader shop -e "insert into limited values ('the last row'); set global sql_select_limit = 500"
+  task leader dump > limited
+  grep -aq 'the last row' limited || die 'sql_select_limit has cut off the dump'
+  sql leader shop -e 'set global sql_select_limit = 18446744073709551615; drop table limited'
+}
+
 # Each of these would lose rows, or make a wrong replica.
 check_refused_copies() {
   sql leader -e 'create table shop.counters (n int) engine = MyISAM'

@@ -338,6 +338,23 @@ ends_a_dump_that_blocks_the_application() {
   sql restored -d shop -c 'select count(extra) from blocked' -c 'drop table blocked' > /dev/null
 }
 
+# The transaction commits as soon as pg_dump waits for its lock, which is after the dump's snapshot.
+dumps_a_table_that_is_reloaded_as_the_dump_begins() {
+  local reloading
+  sql restored -d shop -c "create table reloaded as select 'before the reload' as note"
+  sql restored -d shop -c begin -c 'truncate reloaded' -c "insert into reloaded values ('after the reload')" -c "do \$\$ begin
+    for i in 1..1200 loop
+      perform pg_stat_clear_snapshot(), pg_sleep(0.1);
+      exit when exists (select from pg_stat_activity where wait_event_type = 'Lock' and query like 'LOCK TABLE%');
+    end loop; end \$\$" -c commit &
+  reloading=$!
+  eventually eval "sql restored -d shop -c \"select 1 from pg_stat_activity where wait_event = 'PgSleep'\" | grep -q 1"
+  task restored dump > reloaded
+  wait "$reloading"
+  grep -aqx 'after the reload' reloaded || die 'the dump lacks the row of the table that was reloaded'
+  sql restored -d shop -c 'drop table reloaded'
+}
+
 finds_damage() {
   local file
   file=$(sql restored -d shop -c "select pg_relation_filepath('orders')")
@@ -360,7 +377,8 @@ more_checks() {
   run_checks keeps_new_passwords describes_itself replaces_while_in_use refuses_what_is_not_empty keeps_a_late_write restores_one_database \
     leaves_no_process_behind_if_one_is_slow \
     leaves_a_usable_server_after_a_failure recovers_from_a_killed_load loads_with_another_superuser works_with_the_released_script \
-    names_what_it_leaves_out dumps_in_a_standby finds_zeroed_pages_and_takes_no_deletion_for_them ends_a_dump_that_blocks_the_application finds_damage \
+    names_what_it_leaves_out dumps_in_a_standby finds_zeroed_pages_and_takes_no_deletion_for_them ends_a_dump_that_blocks_the_application \
+    dumps_a_table_that_is_reloaded_as_the_dump_begins finds_damage \
     tells_each_change_by_its_digest describes_its_server quotes_every_name loads_with_an_older_psql keeps_the_data_if_another_version_fails \
     shares_tables_among_sessions refuses_a_dump_that_lacks_a_database declines_in_a_temporary_server
 }

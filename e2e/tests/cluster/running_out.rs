@@ -145,7 +145,7 @@ async fn a_volume_that_fills_just_after_the_first_start_leaves_the_server_readab
             until sql 'create table filler (text text)'; do sleep 0.1; done
             while sql "insert into filler select repeat('x', 1000) from generate_series(1, 10000)"; do :; done
             while sql "select pg_logical_emit_message(true, 'import', repeat('x', 10000000)), pg_current_xact_id()"; do :; done"#;
-        patiently(async || eventually("its container runs", async || ns.kubectl.exec(FIRST, &["true"]).await).await).await?;
+        patiently(async || ns.ready(FIRST).await).await?;
         // The container may end under the client.
         ns.kubectl.run(&["exec", FIRST, "--", "sh", "-c", fill]).await?;
         until_reserves(ns, &[ReserveState::Released]).await?;

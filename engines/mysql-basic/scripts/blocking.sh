@@ -3,26 +3,25 @@
 # further queries of that table wait behind it. DUMP_MAY_BLOCK has the seconds for which it may wait.
 
 # MariaDB records no holders of locks by default, so the text of the waiting statement has to name the table. That text can have values,
-# so only its first words are printed, after the seconds for which it has run. A replica's own threads only make it lag.
-WAITING_STATEMENT="select concat(least(waiting.time, dump.time), ' ', substring_index(trim(replace(waiting.info, char(10), ' ')), ' ', 2), ' has waited for its lock on the table ', dump.name)
-  from (select substring_index(substring_index(info, ' FROM \`', -1), '\`', 1) as name, time from information_schema.processlist
+# so only its first words are printed. A replica's own threads only make it lag.
+WAITING_STATEMENT="select concat(substring_index(trim(replace(waiting.info, char(10), ' ')), ' ', 2), ' has waited for its lock on the table ', dump.name)
+  from (select substring_index(substring_index(info, ' FROM \`', -1), '\`', 1) as name from information_schema.processlist
     where info like 'SELECT /*!40001 SQL\\_NO\\_CACHE */%' and user = substring_index(user(), '@', 1) and host = 'localhost') dump
   join information_schema.processlist waiting on instr(waiting.info, dump.name)
-  where waiting.state like 'Waiting for table%' and waiting.user <> 'system user' and waiting.info not like 'SELECT /*!40001 SQL\\_NO\\_CACHE */%'
+  where waiting.state like 'Waiting for table%' and waiting.time >= 2 and waiting.user <> 'system user' and waiting.info not like 'SELECT /*!40001 SQL\\_NO\\_CACHE */%'
   order by waiting.time desc limit 1"
 
-# end_when_blocking PID FILE ends that process once a statement has waited behind the dump for too long, and writes the reason to the file.
+# end_when_blocking PID FILE ends that process once statements have waited behind the dump for too long, and writes the reason to the file.
+# A migration that retries blocks as much as one statement does, so the seconds are added up, less those in which none waits.
 end_when_blocking() {
   trap 'kill -9 $! || true; wait; exit 0' TERM
   waited=0 waiting=''
   while [ -z "$waiting" ] || [ "$waited" -lt "${DUMP_MAY_BLOCK:-60}" ]; do
     sleep 5 &
     wait $!
-    waited=$((waited + 5))
     # The queries that wait can use up all connections. The last answer then stays true.
-    answer=$(query "$WAITING_STATEMENT") || continue
-    waiting=${answer#* } seconds=${answer%% *}
-    [ "$waited" -le "${seconds:-0}" ] || waited=${seconds:-0}
+    if answer=$(query "$WAITING_STATEMENT"); then waiting=$answer; fi
+    if [ -n "$waiting" ]; then waited=$((waited + 5)); else waited=$((waited > 5 ? waited - 5 : 0)); fi
   done
   lines "$waiting" > "$2"
   kill "$1"

@@ -12,6 +12,8 @@ export LC_ALL=C
 
 . ./catalogue.sh
 
+. ./select-limit.sh
+
 . ./accounts.sh
 
 . ./gap.sh
@@ -71,6 +73,8 @@ print_source() {
   databases=$(query "select schema_name $DATABASES") && find_invalid_views &&
     invalid_views=$(query "select concat('--ignore-table=', table_schema, '.', table_name) $RELATIONS and $is_invalid_view") || return 1
   if command -v mariadb-dump > /dev/null; then set -- mariadb-dump; else set -- mysqldump; fi
+  find_unlimited_option "$1" || return 1
+  set -- "$@" ${unlimited:+"$unlimited"}
   if "$1" --help | grep -q -e --source-data; then position=--source-data; else position=--master-data; fi
   # With GTIDs, the position is only a comment. Its lock keeps the GTIDs and the snapshot together.
   if [ "$(field Auto_Position)" = 1 ]; then set -- "$@" "$position=2" --set-gtid-purged=ON; else set -- "$@" "$position=1"; fi

@@ -13,6 +13,8 @@
 
 . ./blocking.sh
 
+. ./select-limit.sh
+
 has_applied() { read_replica_status && [ "$(own_position)" -ge "$goal" ]; }
 
 # is_synchronised SETTING reads with a setting that makes a member wait for all that its cluster has committed.
@@ -76,6 +78,8 @@ run_mysqldump() {
   # The restored server has a history of its own, which its replicas follow.
   $is_mariadb || set -- "$@" --set-gtid-purged=OFF
   if "$1" --help | grep -q -e '--init-command='; then set -- "$@" --init-command="$SESSION"; fi
+  find_unlimited_option "$1" || return 1
+  set -- "$@" ${unlimited:+"$unlimited"}
   # With no-autocommit, each table would be loaded as one transaction, whose size Galera limits.
   set -- "$@" --single-transaction --quick --hex-blob --no-tablespaces --skip-add-locks --skip-no-autocommit --comments
   lines "$invalid_views" '--databases' -- "$databases" | {

@@ -15,6 +15,8 @@ set -eu
 
 . ./backup/blocking.sh
 
+. ./backup/rewrites.sh
+
 . ./backup/lost-rows.sh
 
 . ./backup/dump.sh

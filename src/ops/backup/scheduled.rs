@@ -2,15 +2,18 @@
 
 use std::collections::BTreeSet;
 
+use guardian_core::backup::jobs;
 use guardian_core::backup::rights::Rights;
 use guardian_core::backup::steps::PROOF;
 use guardian_objects::{CronJob, Object, metadata, names};
+use k8s_openapi::api::batch::v1::Job;
 use k8s_openapi::api::core::v1::Namespace;
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use kube::{Api, ResourceExt as _};
 use serde_json::json;
 
 use super::site::{PROOF_OF, ProofSite};
+use crate::plumbing::schedules;
 use crate::plumbing::set::Set;
 
 /// Deletes objects, and remembers those that stay.
@@ -26,17 +29,11 @@ impl<'a> Removal<'a> {
         Self { set, forbidden: BTreeSet::new(), others: Vec::new() }
     }
 
-    /// Deletes a CronJob with all that only it uses. A later command finds it by its RoleBinding in the database's namespace, so that stays if the CronJob does.
+    /// Deletes a CronJob with all that only it uses. Its ServiceAccount goes first, so that no Job begins meanwhile.
     pub(crate) async fn cron_job(&mut self, cron_job: &CronJob) {
-        let Set { cluster, namespace, .. } = self.set;
         let home = cron_job.namespace();
-        if !self.delete(&cron_job.clone().into()).await {
-            return;
-        }
-        for object in Rights::all_objects(home, cron_job.name(), &[namespace, &cluster.installation]) {
-            self.delete(&object).await;
-        }
         let (stem, step) = cron_job.name().rsplit_once('-').unwrap_or_default();
+        let binding = self.permissions(home, cron_job.name()).await;
         if cron_job.annotation(names::EGRESS_PORTS).is_some() {
             self.delete(&network_policy(home, &format!("{stem}-jobs"))).await;
         }
@@ -44,6 +41,42 @@ impl<'a> Removal<'a> {
             self.namespace_of_proofs(cron_job.name()).await;
             self.isolation_of_snapshots().await;
         }
+        if self.delete(&cron_job.clone().into()).await
+            && let Some(binding) = binding
+        {
+            self.delete(&binding).await;
+        }
+    }
+
+    /// Deletes the Jobs that interrupted commands have left, with their permissions.
+    pub(crate) async fn jobs_of_commands(&mut self) {
+        let Set { cluster, namespace, .. } = self.set;
+        let about = format!("{namespace}-{}", self.set.name());
+        let own = ["restore", "preview", "transactions"].map(|verb| jobs::name(&about, verb));
+        let accounts = schedules::accounts_with_rights_in(cluster, namespace).await.unwrap_or_default();
+        for (home, name) in accounts.iter().filter(|(_, name)| own.contains(name)) {
+            let job = Job { metadata: metadata(Some(home), name), ..Job::default() };
+            self.delete(&Object::from_json(json!(job))).await;
+            self.delete(&network_policy(home, name)).await;
+            if let Some(binding) = self.permissions(home, name).await {
+                self.delete(&binding).await;
+            }
+        }
+    }
+
+    /// Deletes a ServiceAccount with its permissions, except for the RoleBinding in the database's namespace, which it returns. A repeated
+    /// command finds the other objects by that one, so it has to go last.
+    async fn permissions(&mut self, home: &str, account: &str) -> Option<Object> {
+        let Set { cluster, namespace, .. } = self.set;
+        let mut binding = None;
+        for object in Rights::all_objects(home, account, &[namespace, &cluster.installation]) {
+            if object.kind() == "RoleBinding" && object.namespace() == namespace {
+                binding = Some(object);
+            } else {
+                self.delete(&object).await;
+            }
+        }
+        binding
     }
 
     /// A PVC that a killed proof has left may have the folder of the original, which its deletion would delete too.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use guardian_core::backup::LOAD;
-use guardian_core::exchange::crash_loop::{advice_to_set_aside, crash_loop, runs_steadily};
+use guardian_core::exchange::crash_loop::{advice_to_set_aside, fails_at_start, runs_steadily};
 use guardian_objects::Pod;
 
 use super::member::Member;
@@ -42,7 +42,8 @@ impl Crashed {
             running.push(Vec::from_iter(steady.iter().map(|pod| pod.name().to_owned())));
             let order_in_group = policy.group.as_ref().map(|group| group.order);
             crashes.extend(
-                crash_loop(down)
+                down.into_iter()
+                    .find_map(fails_at_start)
                     .filter(|_| policy.tasks.contains_key(LOAD))
                     .map(|why| (order_in_group, why, set.name().to_owned())),
             );

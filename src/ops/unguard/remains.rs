@@ -17,14 +17,15 @@ use crate::plumbing::set::Set;
 pub(super) async fn after_ending_backups(member: &Member) -> Vec<String> {
     let set = &member.set;
     let mut removal = scheduled::Removal::new(set);
-    for cron_job in &member.cron_jobs {
-        removal.cron_job(cron_job).await;
-    }
     for name in &member.announcements {
         if let Ok(Some(announcement)) = set.cluster.read::<ConfigMap>(&set.namespace, name).await {
             removal.delete(&announcement.into()).await;
         }
     }
+    for cron_job in &member.cron_jobs {
+        removal.cron_job(cron_job).await;
+    }
+    removal.jobs_of_commands().await;
     let mut remains = removal.remains();
     if member.has_backups() && member.cron_jobs.is_empty() {
         remains.push(

@@ -143,6 +143,10 @@ impl Rights {
         rights.allow(namespace, "get", "pods/log", &[]);
         rights.allow(namespace, "get list patch", "statefulsets.apps", &[]);
         rights.allow(namespace, "list", "services", &[]);
+        // They show whether a manager or a Job takes part in the database.
+        for resource in ["deployments.apps", "jobs.batch", "poddisruptionbudgets.policy"] {
+            rights.allow(namespace, "list", resource, &[]);
+        }
         rights.allow(namespace, "list", "resourcequotas", &[]);
         rights.allow(namespace, "list", "limitranges", &[]);
         rights.allow(namespace, "create patch", "persistentvolumeclaims", &[]);

@@ -36,6 +36,18 @@ pub fn crash_loop<'p>(pods: impl IntoIterator<Item = &'p Pod>) -> Option<String>
     })
 }
 
+/// A clause about a container that has failed twice, the last time soon after its start. Unlike [`crash_loop`], it also holds while that
+/// container runs for a moment, so the caller has to know that the pod does not [run steadily](runs_steadily).
+#[must_use]
+pub fn fails_at_start(pod: &Pod) -> Option<String> {
+    let status = pod.init_statuses().iter().chain(pod.statuses()).find(|status| {
+        let Some(end) = status.termination().or(status.last_termination()) else { return false };
+        let was_short = end.started_at().zip(end.finished_at()).is_none_or(|(from, to)| to.duration_since(from) < STEADY);
+        status.restarts() >= 2 && end.exit_code() != Some(0) && was_short
+    })?;
+    Some(format!("container {} of {} has been restarted {} times", status.name(), pod.name(), status.restarts()))
+}
+
 fn last_crash(pod: &Pod, container: &str) -> Option<Timestamp> {
     let status = pod.init_statuses().iter().chain(pod.statuses()).find(|status| status.name() == container)?;
     status.termination().or(status.last_termination())?.finished_at()
@@ -74,6 +86,17 @@ mod tests {
         assert_eq!(crash_loop([&primary, &early]), None);
         assert_eq!(crash_loop([&Pod::default(), &late]), None);
         assert_eq!(crash_loop([&primary, &late]).unwrap(), "container db of db-1 has been restarted 5 times (Error)");
+    }
+
+    #[test]
+    fn a_server_fails_at_its_start_also_while_it_runs_between_two_crashes() {
+        for (restarts, started, fails) in [(2, "09:59:58", true), (1, "09:59:58", false), (5, "08:00:00", false)] {
+            let mut pod = crashed("db-0", restarts, "2027-01-04T10:00:00Z").into_json();
+            let status = &mut pod["status"]["containerStatuses"][0];
+            status["state"] = json!({"running": {}});
+            status["lastState"]["terminated"]["startedAt"] = json!(format!("2027-01-04T{started}Z"));
+            assert_eq!(fails_at_start(&Pod::from_json(pod)).is_some(), fails, "{restarts} {started}");
+        }
     }
 
     #[test]

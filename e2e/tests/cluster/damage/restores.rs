@@ -34,6 +34,7 @@ async fn restore_beside_replica(site: &Site<'_>, flags: &str) -> Outcome {
     assert_fails(&refused, &["still runs", &format!("--pod {}", site.pod(1)), "--accept-loss"]);
     let restored = site.guardian("restore dump", &format!("{SET_ASIDE} --accept-loss {flags}")).await?.ok()?;
     assert!(format!("{restored:?}").contains("has the restored data"), "{restored:?}");
+    assert!(["you may not", "is forbidden"].iter().all(|words| !format!("{restored:?}").contains(words)), "{restored:?}");
     assert_eq!([site.rows(0).await?, site.rows(1).await?], [rows.clone(), rows]);
     site.ask(0, site.database.write).await?;
     site.until_rows(&site.pod(1), &site.rows(0).await?).await?;
@@ -132,7 +133,7 @@ async fn a_database_that_crashes_without_the_guardian_is_guarded_and_restored_as
         let kill = site.ns.prepare_signal(&pod, Signal::Kill).await?;
         site.ns.kubectl.exec("postgres-0", &["sh", "-ec", site.database.damage]).await?;
         kill.await?;
-        let crashes = |pod: &Pod| if restarts(pod) >= 3 { Ok(()) } else { Err(String::new()) };
+        let crashes = |pod: &Pod| if restarts(pod) >= 2 { Ok(()) } else { Err(String::new()) };
         patiently(async || until(&site.ns.api(), "postgres-0", "it keeps crashing", crashes).await).await?;
 
         let refused = site.guardian("restore dump", SET_ASIDE).await?;

@@ -145,20 +145,35 @@ dump_roles() {
   pg_dumpall --no-password --roles-only --database=postgres --encoding="$(query 'show server_encoding')" "$@"
 }
 
+# try_to_dump ID passes the output of pg_dump on, and sets `messages`. The source of a migration has no clients.
+try_to_dump() {
+  if [ -z "$amendments" ]; then pass_on='cat'; else pass_on=amend_extensions; fi
+  [ "${GUARDIAN_MIGRATION:-}" = true ] || table_files=$(print_table_files "$1")
+  {
+    messages=$({
+      if [ "${GUARDIAN_MIGRATION:-}" != true ]; then
+        { run_pg_dump "$1" || echo "$key failed" >&2; } | unless_rewritten "$1" $pass_on || echo "$key failed" >&2
+      elif [ -n "$amendments" ]; then
+        { run_pg_dump "$1" || echo "$key failed" >&2; } | amend_extensions || echo "$key failed" >&2
+      else
+        run_pg_dump "$1" || echo "$key failed" >&2
+      fi
+    } 2>&1 >&3)
+  } 3>&1
+}
+
 # dump_content ID passes the output of pg_dump on, and turns its messages into a failure or into warnings.
 dump_content() {
   amendments=$(query_in "$1" "$EXTENSION_AMENDMENTS")
   watch_for_waiters "$1"
-  {
-    messages=$({
-      if [ -z "$amendments" ]; then
-        run_pg_dump "$1" || echo "$key failed" >&2
-      else
-        { run_pg_dump "$1" || echo "$key failed" >&2; } | amend_extensions || echo "$key failed" >&2
-      fi
-    } 2>&1 >&3)
-  } 3>&1
+  for _ in 1 2 3 4 5 6 7 8 9 10; do
+    try_to_dump "$1"
+    case $messages in *"$key rewritten "*) ;; *) break;; esac
+  done
   stop_watching "$1"
+  case $messages in *"$key rewritten "*)
+    fail_dump "$1" "the table $(first_line "${messages#*"$key rewritten "}") was truncated or rewritten whenever pg_dump began, so it would have no rows. Schedule the backup for another time.";;
+  esac
   case $messages in *"$key failed"*)
     messages=$(printf '%s\n' "$messages" | sed -n "/^$key/d; /[Cc]ommand was:/q; /[Qq]uery was:/q; /^pg_dump: error:/,\$p" | sed 's/^pg_dump: [a-z]*: //' | tr '\n' ' ')
     fail_dump "$1" "${messages:-pg_dump was ended, or could not write.}";;
