@@ -49,10 +49,12 @@ lift_brake() {
 
 finish_without_brake() { lift_brake; finish "$1"; }
 
+# shellcheck disable=SC3013 # dash and BusyBox have -nt.
+is_new_database() { $is_early_check && [ "$folder/PG_VERSION" -nt /guardian/reserve-folder ]; }
+
 # On a busy node, the clients of a new database can take that room before the first check. It then gets what is left.
 had_room_at_first_start() {
-  # shellcheck disable=SC3013 # dash and BusyBox have -nt.
-  $is_early_check && [ "$folder/PG_VERSION" -nt /guardian/reserve-folder ] || return 1
+  is_new_database || return 1
   own_kib=$(du -sk "$folder/" 2> /dev/null) || true
   [ $((free_mib + (${own_kib%%[!0-9]*} + 0 >> 10))) -ge $((16 * segment_mib)) ]
 }
@@ -89,7 +91,9 @@ finish_as_standby() {
   finish_holding
 }
 
-finish_holding() { finish_without_brake "held: $(($(size_of first) + $(size_of second))) MiB"; }
+print_held() { echo "held: $(($(size_of first) + $(size_of second))) MiB"; }
+
+finish_holding() { finish_without_brake "$(print_held)"; }
 
 # A transaction that is open ignores the setting, and so does a client that overrides it. Later on, the owner may write in the pod.
 # The empty transaction keeps the server's timed checkpoints going, which free WAL. With archive_timeout, it would use up segments.
@@ -121,15 +125,15 @@ psql ${PGHOST:+-h $PGHOST -p ${PGPORT:-5432} }-U $PGUSER ${database:-DATABASE}\`
 Without the guardian, make room and delete the pod, or follow the note in postgresql.auto.conf."
 }
 
-# The first check comes while the server starts, and clients can fill a small volume before the next one. So the first six checks
-# of a pod without a reserve wait for the server. Each ends before the next one is due.
-await_first_start() {
+# Clients can fill a small volume between two checks, so a new database gets its reserve while initdb still runs. The first six checks
+# of a pod wait for that program, each until the next one is due.
+await_initdb() {
   [ -n "$prepared" ] && [ ! -d "$prepared/pg_wal/pgsql_tmp_reserve" ] && [ -z "${GUARDIAN_REMOVE_RESERVE:-}" ] || return 0
   { read -r waits < /guardian/reserve-waits; } 2> /dev/null || waits=0
   [ "$waits" -lt 6 ] && { echo $((waits + 1)) | tee /guardian/reserve-waits; } > /dev/null 2>&1 || return 0
-  folder=$prepared is_early_check=true
+  is_early_check=true
   end=$(($(date +%s) + 9))
-  until has_postmaster && [ "$server_status" = ready ]; do
+  until [ -e "$prepared/global/pg_control" ]; do
     [ "$(date +%s)" -lt $end ] || exit 0
     sleep 0.2
   done
@@ -138,7 +142,7 @@ await_first_start() {
 export PGOPTIONS="${PGOPTIONS:-} -c statement_timeout=3s -c synchronous_commit=local"
 has_changed=false was_braked=false is_early_check=false
 { read -r prepared < /guardian/reserve-folder; } 2> /dev/null || prepared=''
-await_first_start
+await_initdb
 if find_server; then folder=$data_directory; else folder=${prepared:-${PGDATA:-}}; fi
 measure_room "$folder" || exit 0
 if [ -e "$reserve/brake" ]; then was_braked=true; fi
@@ -151,7 +155,11 @@ if [ -n "${GUARDIAN_REMOVE_RESERVE:-}" ]; then
 fi
 
 if ! is_ready; then
-  [ -d "$reserve" ] || exit 0
+  if [ ! -d "$reserve" ]; then
+    is_new_database && create_folder || exit 0
+    hold_reserve
+    finish "$(print_held)"
+  fi
   release_for_recovery
   ! is_in_standby_mode && needs_brake || exit 0
   apply_brake
