@@ -114,11 +114,11 @@ impl Site<'_> {
         self.until_status_says(self.database.set, self.database.cause).await
     }
 
-    /// Waits until the problems or notes of a StatefulSet have these words, and returns them.
+    /// Waits until the problems, notes or holds of a StatefulSet have these words, and returns them.
     async fn until_status_says(&self, set: &str, words: &str) -> Outcome<String> {
         let says = async || {
             let status = guardian(&["status", "-n", &self.ns.name, set, "-o", "json"]).await?.json()?;
-            let text = format!("{} {}", status["sets"][0]["problems"], status["sets"][0]["notes"]);
+            let text = ["problems", "notes", "holds"].map(|key| status["sets"][0][key].to_string()).join(" ");
             if text.contains(words) { Ok(text) } else { Err(Failure::Unexpected(text)) }
         };
         patiently(async || eventually(words, says).await).await

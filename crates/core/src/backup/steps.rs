@@ -205,6 +205,21 @@ mod tests {
     }
 
     #[test]
+    fn only_the_built_in_dump_is_discarded_on_a_schedule() {
+        for (task, is_discarded) in [
+            ("dump: {schedule: '0 * * * *'}", true),
+            ("dump: {timeout: 1h}", false),
+            ("dump: {command: [upload], schedule: '0 * * * *'}", false),
+        ] {
+            let text = format!(
+                "apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\nfrom: postgres-basic\ntasks: {{{task}}}"
+            );
+            let policy = crate::policy::parse("db", &[("policy.yaml".to_owned(), text)].into()).unwrap();
+            assert_eq!(policy.discarded_dump().is_some(), is_discarded, "{task}");
+        }
+    }
+
+    #[test]
     fn a_proof_that_never_runs_becomes_overdue_although_backups_go_on() {
         let mut state = State::new("uid");
         (1..5).for_each(|number| state.expect_step(PROOF, "0 5 * * * UTC", generation(), day(number)));

@@ -84,6 +84,11 @@ fn a_task_succeeds_and_prunes_only_when_all_of_its_volumes_are_ready_to_use() {
                 seconds(60).await;
             }
             assert!(succeeded().is_string());
+            assert!(
+                stage.events().iter().all(|event| !event.contains("Pod Scheduled") && !event.contains(": : ")),
+                "{:?}",
+                stage.events()
+            );
             assert_eq!(deleted(&stage), [4, 5]);
         })
         .await;

@@ -128,6 +128,10 @@ async fn postgres_comes_back_although_the_command_is_killed_in_each_stage() -> O
 async fn a_database_that_crashes_without_the_guardian_is_guarded_and_restored_as_the_messages_advise() -> Outcome {
     with_site("damaged-unguarded", &databases::postgres(), async |site| {
         let rows = site.back_up().await?;
+        site.ns
+            .kubectl
+            .exec("postgres-0", &["sh", "-c", r#"sed -i '1i host all banned all reject' "$PGDATA/pg_hba.conf""#])
+            .await?;
         site.guardian("unguard", "--yes").await?.ok()?;
         let pod = site.ns.ready("postgres-0").await?;
         let kill = site.ns.prepare_signal(&pod, Signal::Kill).await?;
@@ -140,6 +144,7 @@ async fn a_database_that_crashes_without_the_guardian_is_guarded_and_restored_as
         let guarded = site.shell(&format!("{} --yes", advised(&refused.stderr, "guardian guard")?)).await?.ok()?;
         site.shell(&format!("{} --yes", advised(&guarded.stdout, "guardian restore dump")?)).await?.ok()?;
         assert_eq!(site.rows(0).await?, rows);
+        assert_eq!(site.ask(0, "select user_name from pg_hba_file_rules where auth_method = 'reject'").await?.trim(), "{banned}");
         until_status(site.ns, "postgres", "").await.map(drop)
     })
     .await
