@@ -1,7 +1,7 @@
 # Builds the image from the sources: docker build --tag stateful-guardian .
 # For another architecture, add --platform linux/amd64 or linux/arm64, which needs BuildKit. The compiler runs natively all the same.
 # `make image` writes the same image without a container engine.
-ARG RUST_IMAGE=rust:1.95.0-bookworm
+ARG RUST_IMAGE=rust:1.100.1-bookworm
 
 # A builder that does not set BUILDPLATFORM, such as Docker without BuildKit, has to run on amd64.
 FROM --platform=${BUILDPLATFORM:-linux/amd64} $RUST_IMAGE AS build

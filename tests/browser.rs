@@ -1,7 +1,5 @@
 //! Tests of the dashboard in a real browser. `make browser` installs Chromium if needed and runs them.
 
-#![expect(clippy::expect_used, clippy::indexing_slicing, reason = "a test ends where it fails")]
-
 #[allow(dead_code, reason = "shared with tests/integration, which uses more of it")]
 #[path = "integration/command.rs"]
 mod command;

@@ -13,7 +13,7 @@ set -euo pipefail; NEW_CLUSTER=1; . "$(dirname "$0")/env.sh"
 [ ! -d "$BIN" ] || [ ! -d "$ADDONS" ] || { [ "${1:-}" != --basic ] && [ ! -d "$EXTRAS" ]; } || { [ -n "$MANAGED" ] && [ ! -d "$PROVIDER" ]; } || exit 0
 v=$K8S_VERSION; module=$HERE/kubernetes/$v
 [ -f "$module/go.sum" ] || die "no Kubernetes $v: there is $(cd "$HERE/kubernetes" && echo [0-9]*). kubernetes/generate.sh $v makes another"
-command -v go >/dev/null || die "Go is missing (command go, 1.26.4 or newer): it builds Kubernetes $v"
+command -v go >/dev/null || die "Go is missing (command go, 1.27 or newer): it builds Kubernetes $v"
 # The binaries take 0.9 GB. Besides, Go's caches grow by 2.8 GB of compiled packages and 1.0 GB of modules if they are empty.
 need_space "$CLUSTER_CACHE" 1000 "the binaries"
 have=$({ du -smc "$(go env GOCACHE)" "$(go env GOMODCACHE)" 2>/dev/null || true; } | tail -1 | cut -f1)   # they may not exist yet

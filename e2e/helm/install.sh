@@ -4,7 +4,7 @@ set -euo pipefail; cd "$(dirname "$0")"
 tools=${XDG_CACHE_HOME:-$HOME/.cache}/stateful-guardian/tools
 version=$(sed -n 's|^\thelm.sh/helm/v4 \(v[0-9.]*\).*|\1|p' go.mod); stamp=$tools/helm-$version
 [ ! -x "$tools/bin/helm" ] || [ ! -e "$stamp" ] || exit 0
-command -v go > /dev/null || { echo "helm/install.sh: Go is missing (command go, 1.26 or newer): it builds helm" >&2; exit 1; }
+command -v go > /dev/null || { echo "helm/install.sh: Go is missing (command go, 1.27 or newer): it builds helm" >&2; exit 1; }
 mkdir -p "$tools/bin"; exec {lock}>> "$tools/helm.lock"; flock $lock
 [ ! -e "$stamp" ] || exit 0
 echo "building helm $version"

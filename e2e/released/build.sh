@@ -9,18 +9,6 @@ cache=${XDG_CACHE_HOME:-$HOME/.cache}/stateful-guardian
 tag=released-${commit:0:7}
 made=$cache/released/$tag
 
-# Third-party crates are the same in both versions, so those that are compiled already are taken over. Ours must not be, because both
-# versions have them under the same names.
-copy_dependencies() {
-  local profile
-  for profile in debug "$triple/debug" "$triple/hook"; do
-    [ -d "$built/../$profile/deps" ] || continue
-    mkdir -p "$work/target/$profile"
-    cp -a --reflink=auto "$built/../$profile/"{deps,build,.fingerprint} "$work/target/$profile"
-    find "$work/target/$profile" -mindepth 2 -maxdepth 2 '(' -name '*guardian[-_]*' -o -name '*webhook[-_]certs*' ')' -exec rm -rf {} +
-  done
-}
-
 compile() (
   mkdir "$work/source"
   git archive "$commit" | tar -x -m -C "$work/source"
@@ -28,9 +16,9 @@ compile() (
   sed -i "s/stateful-guardian:dev/stateful-guardian:$tag/" e2e/cluster/image.sh
   sed -i "s/newTag: dev/newTag: $tag/" manifests/overlays/dev/kustomization.yaml
   export CARGO_TARGET_DIR=$work/target
-  # This builds the program for a test of the whole workspace, because then the features of these crates are those of `make unit`.
-  cargo test --quiet --locked --workspace --no-run --test browser
-  make -s image GUARDIAN="$work/target/$triple/debug/guardian"
+  # rustup takes the compiler that the release names.
+  env -u RUSTUP_TOOLCHAIN cargo build --quiet --locked --bin guardian
+  env -u RUSTUP_TOOLCHAIN make -s image GUARDIAN="$work/target/$triple/debug/guardian"
   mkdir "$work/made"
   cp -r manifests "$work/target/image/"{guardian,stateful-guardian.tar} "$work/made"
 )
@@ -47,7 +35,6 @@ if [ ! -d "$made" ]; then
   triple=${built##*/}
   work=$(mktemp -d "$cache/.released.XXXXXX")
   trap 'rm -rf "$work"' EXIT
-  copy_dependencies
   compile >&2
   mv "$work/made" "$made"
 fi

@@ -196,7 +196,6 @@ impl Cli {
     }
 
     /// Runs the subcommand. `published` is the image with which this command was published.
-    #[must_use]
     pub fn run(self, published: Option<&str>) -> ExitCode {
         let connection = &Connection { shows_clock: !self.command.streams(), ..Connection::from(self.cluster) };
         match self.command {

@@ -37,7 +37,7 @@ impl Secret {
     /// Creates a new secret.
     pub(crate) fn new() -> Result<Self, SecretError> {
         let mut bytes = [0; 16];
-        rustls::crypto::ring::default_provider().secure_random.fill(&mut bytes).map_err(|_| SecretError)?;
+        guardian_cluster::tls::provider().secure_random.fill(&mut bytes).map_err(|_| SecretError)?;
         Ok(Self(bytes.iter().map(|byte| format!("{byte:02x}")).collect()))
     }
 

@@ -177,7 +177,7 @@ mod tests {
 
     /// Answers each request with the next of these heads, and returns how many were asked for when a client has its final answer.
     async fn asked(heads: &[&str]) -> (Result<String, kube::Error>, usize) {
-        let _ = rustls::crypto::ring::default_provider().install_default();
+        let _ = guardian_cluster::tls::provider().install_default();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let config = Config::new(format!("http://{}", listener.local_addr().unwrap()).parse().unwrap());
         let client = repeating(transport::client(&config, "c", Patience::COMMAND).unwrap());

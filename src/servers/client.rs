@@ -75,7 +75,7 @@ mod tests {
 
     #[tokio::test]
     async fn the_controller_hears_a_refusal_at_once_and_how_long_to_stay_away() {
-        let _ = rustls::crypto::ring::default_provider().install_default();
+        let _ = guardian_cluster::tls::provider().install_default();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
         let asked = std::cell::Cell::new(0);
@@ -92,7 +92,7 @@ mod tests {
     /// The kernel treats a machine that is gone like one that has no room for more: nothing that it sends is taken.
     #[tokio::test]
     async fn a_machine_that_takes_nothing_more_is_noticed_on_an_open_connection() {
-        let _ = rustls::crypto::ring::default_provider().install_default();
+        let _ = guardian_cluster::tls::provider().install_default();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
         let client = client_of(&url).await;

@@ -1,13 +1,6 @@
 //! Tests of the `guardian` binary, and of the documentation and manifests that belong to it. All in one program, because each program would be
 //! linked with everything that the binary needs. Only the tests with a browser are separate, because they need Chromium.
 
-#![expect(
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic,
-    reason = "a test ends where it fails, and a missing field reads as null"
-)]
-
 mod audit;
 mod charts;
 mod command;

@@ -10,6 +10,12 @@ use rcgen::{
 
 use crate::api::Error;
 
+/// The cryptography with which certificates are checked, and secrets are drawn.
+#[expect(deprecated, reason = "ring lacks only post-quantum key exchange, and this crate exchanges no keys with it")]
+pub(crate) fn provider() -> rustls::crypto::CryptoProvider {
+    rustls::crypto::ring::default_provider()
+}
+
 /// A certificate is valid from this long before its creation, because the clocks of nodes differ.
 pub(crate) const SKEW: SignedDuration = SignedDuration::from_hours(1);
 

@@ -11,7 +11,6 @@ use k8s_openapi::api::admissionregistration::v1::{
 };
 use kube::api::{Patch, PatchParams};
 use kube::{Api, Client, Resource, ResourceExt};
-use rustls::crypto::ring;
 use serde::de::DeserializeOwned;
 use serde_json::json;
 
@@ -93,7 +92,7 @@ pub fn is_secret(path: Option<&str>) -> bool {
 
 fn secret() -> Result<String, Error> {
     let mut bytes = [0; DIGITS / 2];
-    let filled = ring::default_provider().secure_random.fill(&mut bytes);
+    let filled = crate::make::provider().secure_random.fill(&mut bytes);
     filled.map_err(|_source| Error::Other("the operating system gives no random bytes".to_owned()))?;
     Ok(format!("{:032x}", u128::from_be_bytes(bytes)))
 }

@@ -218,7 +218,7 @@ impl Certificate {
     /// Whether a client that trusts only `ca` accepts this certificate now, under all of `names`.
     fn accepted(&self, ca: &Self, names: &[String], now: Timestamp) -> bool {
         let mut roots = RootCertStore::empty();
-        let provider = rustls::crypto::ring::default_provider().into();
+        let provider = make::provider().into();
         let added = roots.add(ca.der.clone());
         let verifier = WebPkiServerVerifier::builder_with_provider(roots.into(), provider).build();
         let (Ok(()), Ok(verifier), Ok(seconds)) = (added, verifier, u64::try_from(now.as_second())) else { return false };

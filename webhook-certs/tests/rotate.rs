@@ -40,6 +40,7 @@ fn accepts(bundle: &str, leaf: &str, name: &str, now: Timestamp) -> bool {
     for ca in CertificateDer::pem_slice_iter(bundle.as_bytes()) {
         roots.add(ca.expect("PEM")).expect("a CA");
     }
+    #[expect(deprecated, reason = "the crate under test uses ring")]
     let provider = rustls::crypto::ring::default_provider().into();
     let verifier = WebPkiServerVerifier::builder_with_provider(roots.into(), provider).build().expect("a CA at least");
     let leaf = CertificateDer::from_pem_slice(leaf.as_bytes()).expect("a certificate");

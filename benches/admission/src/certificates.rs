@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
 use rustls::crypto::CryptoProvider;
-use rustls::crypto::ring::{self, cipher_suite};
+use rustls::crypto::ring::cipher_suite;
 use rustls::pki_types::CertificateDer;
 use rustls::version::TLS13;
 use rustls::{ClientConfig, RootCertStore};
@@ -33,7 +33,7 @@ pub(crate) fn client(root: CertificateDer<'static>) -> Result<Arc<ClientConfig>,
     let mut roots = RootCertStore::empty();
     roots.add(root)?;
     let suites = vec![cipher_suite::TLS13_AES_128_GCM_SHA256];
-    let provider = CryptoProvider { cipher_suites: suites, ..ring::default_provider() };
+    let provider = CryptoProvider { cipher_suites: suites, ..guardian_cluster::tls::provider() };
     let builder = ClientConfig::builder_with_provider(Arc::new(provider)).with_protocol_versions(&[&TLS13])?;
     let mut config = builder.with_root_certificates(roots).with_no_client_auth();
     config.alpn_protocols = vec![b"http/1.1".to_vec()];

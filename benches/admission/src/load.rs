@@ -90,7 +90,7 @@ pub(crate) async fn drive(connections: Vec<Connection>, requests: usize) -> Resu
         let left = Arc::clone(&left);
         tasks.spawn(async move {
             let mut load = Load::default();
-            while left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1)).is_ok() {
+            while left.try_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1)).is_ok() {
                 let asked = Instant::now();
                 match connection.ask().await? {
                     Answer::Good(_) => load.latencies.push(asked.elapsed()),

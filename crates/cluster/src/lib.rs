@@ -3,6 +3,7 @@
 //! | module | what |
 //! |---|---|
 //! | `client` | a client with which no list and no watch waits for ever |
+//! | `tls` | the cryptography of every TLS connection |
 //! | `request` | one request with its time limit, and what can be done about a failure |
 //! | `exec` | a command that runs in a pod |
 //! | `watch` | watches that restart by themselves, and the names of the objects that they have shown |
@@ -56,6 +57,7 @@ pub mod runner;
 pub mod set_key;
 pub mod set_view;
 pub mod snapshot;
+pub mod tls;
 pub mod watch;
 
 pub use client::bounded;

@@ -1,6 +1,6 @@
 module stateful-guardian.io/cluster/addons
 
-go 1.26.4
+go 1.27.0
 
 tool (
 	github.com/containernetworking/plugins/plugins/ipam/host-local

@@ -1,13 +1,13 @@
 //! The report of a scan as one web page. It has no script and loads nothing. maud escapes all names and messages.
 
 use guardian_core::scan::{Database, Report, Risk, word};
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 
 use super::{description, facts, limits, others, summary};
 
 const STYLE: &str = include_str!("report.css");
 
-pub(super) fn page(report: &Report) -> Markup {
+pub(super) fn page(report: &Report) -> Html {
     let title = report
         .cluster
         .as_ref()
@@ -20,7 +20,7 @@ pub(super) fn page(report: &Report) -> Markup {
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'";
                 title { (title) }
-                style { (PreEscaped(STYLE)) }
+                style { (Html::from_already_escaped_const(STYLE)) }
             }
             body {
                 h1 { (title) }
@@ -35,7 +35,7 @@ pub(super) fn page(report: &Report) -> Markup {
     }
 }
 
-fn section(database: &Database) -> Markup {
+fn section(database: &Database) -> Html {
     html! {
         section {
             h2 { (database.full_name()) " " small { (description(database)) } }
@@ -45,7 +45,7 @@ fn section(database: &Database) -> Markup {
     }
 }
 
-fn risks(all: &[Risk]) -> Markup {
+fn risks(all: &[Risk]) -> Html {
     html! {
         @for risk in all {
             div.risk {

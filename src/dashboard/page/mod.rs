@@ -21,7 +21,7 @@ mod words;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use jiff::Timestamp;
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 
 use super::view::View;
 use crate::watched::Scope;
@@ -81,13 +81,13 @@ impl Page {
 
 impl Fragment {
     /// The version depends only on the content, so the current time matters only if it changes what is shown.
-    fn new(id: &'static str, content: Markup) -> Self {
+    fn new(id: &'static str, content: Html) -> Self {
         // Both characters would end a line or the whole event stream.
         let content = content.into_string().replace(['\r', '\0'], " ");
         let mut hasher = DefaultHasher::new();
         content.hash(&mut hasher);
         let version = format!("{:016x}", hasher.finish());
-        let html = html! { div id=(id) data-v=(version) { (PreEscaped(content)) } }.into_string();
+        let html = html! { div id=(id) data-v=(version) { (Html::from_already_escaped(content)) } }.into_string();
         Self { id, version, html }
     }
 }
@@ -137,13 +137,13 @@ pub(super) fn whole(view: &View, page: &Page, base: &str, nonce: &str, now: Time
                 meta name="color-scheme" content="light dark";
                 title { (title) " - guardian" }
                 link rel="icon" type="image/svg+xml" href={ (base) "icon.svg" };
-                style nonce=(nonce) { (PreEscaped(STYLE)) }
+                style nonce=(nonce) { (Html::from_already_escaped_const(STYLE)) }
             }
             body data-live={ (base) "live/" (page.path()) } {
                 a.skip href="#main" { "Skip to the content" }
                 header {
                     nav aria-label="Breadcrumb" {
-                        a.home href=(base) { (PreEscaped(ICON)) "guardian" }
+                        a.home href=(base) { (Html::from_already_escaped_const(ICON)) "guardian" }
                         @if let Page::Set { namespace, name } = page {
                             span.sep aria-hidden="true" { "/" } span.where { (namespace) }
                             span.sep aria-hidden="true" { "/" } span.where aria-current="page" { (name) }
@@ -161,17 +161,17 @@ pub(super) fn whole(view: &View, page: &Page, base: &str, nonce: &str, now: Time
                 }
                 main #main tabindex="-1" {
                     @if matches!(page, Page::Start) { h1.hidden { (title) } }
-                    @for fragment in fragments(view, page, base, now) { (PreEscaped(fragment.html)) }
+                    @for fragment in fragments(view, page, base, now) { (Html::from_already_escaped(fragment.html)) }
                 }
                 footer { "Read-only, with the permissions of the user who started it. Times are UTC." }
-                script nonce=(nonce) { (PreEscaped(SCRIPT)) }
+                script nonce=(nonce) { (Html::from_already_escaped_const(SCRIPT)) }
             }
         }
     };
     page_html.into_string()
 }
 
-fn missing(view: &View, namespace: &str, name: &str) -> Markup {
+fn missing(view: &View, namespace: &str, name: &str) -> Html {
     html! {
         h1 { (name) }
         @if view.settled {
@@ -185,7 +185,7 @@ fn missing(view: &View, namespace: &str, name: &str) -> Markup {
     }
 }
 
-fn notices(view: &View) -> Markup {
+fn notices(view: &View) -> Html {
     html! {
         @if !view.notices.is_empty() {
             ul.notices aria-label="Notices" {

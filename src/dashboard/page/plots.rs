@@ -1,7 +1,7 @@
 //! Resource usage and application metrics as small plots: one card per family, with one line per pod.
 
 use jiff::Timestamp;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::table;
 use crate::dashboard::samples::Plot;
@@ -13,7 +13,7 @@ const WIDTH: f64 = 160.0;
 const HEIGHT: f64 = 26.0;
 
 /// The section of the page.
-pub(super) fn section(plots: &[Plot]) -> Markup {
+pub(super) fn section(plots: &[Plot]) -> Html {
     let newest = plots.iter().flat_map(|plot| &plot.lines).filter_map(|(_, points)| Some(points.last()?.0)).max();
     let content = html! {
         @if plots.is_empty() { p.empty { "The controller serves no metrics of this StatefulSet." } }
@@ -22,7 +22,7 @@ pub(super) fn section(plots: &[Plot]) -> Markup {
     table::section("plots-h", "Usage and metrics", &content)
 }
 
-fn card(plot: &Plot, newest: Option<Timestamp>) -> Markup {
+fn card(plot: &Plot, newest: Option<Timestamp>) -> Html {
     let rate = plot.family.kind == "counter";
     html! {
         div.card {
@@ -34,7 +34,7 @@ fn card(plot: &Plot, newest: Option<Timestamp>) -> Markup {
     }
 }
 
-fn line(family: &str, name: &str, points: &[(Timestamp, f64)], newest: Option<Timestamp>) -> Markup {
+fn line(family: &str, name: &str, points: &[(Timestamp, f64)], newest: Option<Timestamp>) -> Html {
     let name = if name.is_empty() { "StatefulSet" } else { name };
     let values = || points.iter().map(|(_, value)| *value);
     let (least, most) = (values().fold(f64::INFINITY, f64::min), values().fold(f64::NEG_INFINITY, f64::max));

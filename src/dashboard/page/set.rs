@@ -4,7 +4,7 @@ use guardian_core::guard_status::{Change, GuardStatus};
 use guardian_core::ledger::{Episode, GivenUp, Record, State};
 use guardian_core::problem::Entry;
 use jiff::Timestamp;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::Value;
 
 use super::start;
@@ -22,7 +22,7 @@ const MAX_HISTORY_ROWS: usize = 30;
 const VALUE: usize = 120;
 
 /// Its name, its state, what is done with it as a whole, and what its next template change will write.
-pub(super) fn head(set: &SetSummary, now: Timestamp) -> Markup {
+pub(super) fn head(set: &SetSummary, now: Timestamp) -> Html {
     let because = set.because();
     let operations = set.operations();
     let problems = set.problems(now);
@@ -50,7 +50,7 @@ pub(super) fn head(set: &SetSummary, now: Timestamp) -> Markup {
 }
 
 /// A cause, with its consequences below it.
-fn problem(entry: &Entry<'_>) -> Markup {
+fn problem(entry: &Entry<'_>) -> Html {
     html! {
         div class={ "problem " (words::severity(entry.severity()).class()) } {
             p { (words::problem(entry)) }
@@ -64,7 +64,7 @@ fn problem(entry: &Entry<'_>) -> Markup {
 }
 
 /// What is done with the StatefulSet as a whole, and what its owner can do.
-fn whole(operation: &Operation) -> Markup {
+fn whole(operation: &Operation) -> Html {
     let tone = words::phase(operation.phase);
     html! {
         div class={ "whole " (tone.class()) } {
@@ -76,7 +76,7 @@ fn whole(operation: &Operation) -> Markup {
 }
 
 /// What its next template change will write.
-fn next(guard: &GuardStatus) -> Markup {
+fn next(guard: &GuardStatus) -> Html {
     html! {
         details #next {
             summary { "Written with the next template change: " (guard.next.len()) @if guard.next.len() == 1 { " field" } @else { " fields" } }
@@ -86,7 +86,7 @@ fn next(guard: &GuardStatus) -> Markup {
     }
 }
 
-fn item(change: &Change) -> Markup {
+fn item(change: &Change) -> Html {
     let value = |value: &Value| match value {
         Value::Null => "nothing".to_owned(),
         value => {
@@ -101,7 +101,7 @@ fn item(change: &Change) -> Markup {
 }
 
 /// Operations in progress, operations that were given up, and what is due but waits.
-pub(super) fn doing(set: &SetSummary) -> Markup {
+pub(super) fn doing(set: &SetSummary) -> Html {
     let Some(ledger) = set.ledger() else { return html! {} };
     let operations = set.operations();
     let (open, holds) = (&ledger.state.episodes, set.harmless_holds(&operations));
@@ -142,7 +142,7 @@ fn going_on(id: &str, episode: &Episode, state: &State) -> [Cell; 6] {
 }
 
 /// Its pods.
-pub(super) fn pods(set: &SetSummary) -> Markup {
+pub(super) fn pods(set: &SetSummary) -> Html {
     let members = set.members(&set.operations());
     let columns = ["Pod", "Ready", "Role", "Restarts", "Node", "Revision", "In progress"];
     let content = html! {
@@ -152,7 +152,7 @@ pub(super) fn pods(set: &SetSummary) -> Markup {
     html! { (section("pods-h", "Pods", &content)) (capacity(set)) }
 }
 
-fn capacity(set: &SetSummary) -> Markup {
+fn capacity(set: &SetSummary) -> Html {
     let rows = set.capacity_rows();
     if rows.is_empty() {
         return html! {};
@@ -183,7 +183,7 @@ fn pod_row(member: &Member<'_>) -> [Cell; 7] {
 }
 
 /// The latest snapshot of its volumes, if there is one.
-pub(super) fn snapshot(set: &SetSummary) -> Markup {
+pub(super) fn snapshot(set: &SetSummary) -> Html {
     let Some(snapshot) = set.snapshot() else { return html! {} };
     let [volumes, frozen, problems] = known::of_snapshot(snapshot);
     let row = [
@@ -198,7 +198,7 @@ pub(super) fn snapshot(set: &SetSummary) -> Markup {
 }
 
 /// Its backups and its tasks on a schedule, if it has any.
-pub(super) fn tasks(set: &SetSummary, now: Timestamp) -> Markup {
+pub(super) fn tasks(set: &SetSummary, now: Timestamp) -> Html {
     let (backups, tasks) = (set.backups(now), set.tasks(now));
     let columns = |first| [first, "Next run", "Last success", "Last run", "Result"];
     let of_backups = html! {
@@ -225,12 +225,12 @@ fn task_row(task: &Task<'_>) -> [Cell; 5] {
     ]
 }
 
-fn result(run: &Run) -> Markup {
+fn result(run: &Run) -> Html {
     html! { div { (words::badge(run.verdict.map_or(Tone::Wait, words::verdict), run.word())) } div.sub { (run.message) } }
 }
 
 /// The controller's Events about the StatefulSet: holds, and what was done.
-pub(super) fn told(told: &[Message]) -> Markup {
+pub(super) fn told(told: &[Message]) -> Html {
     let row = |event: &Message| {
         let at = html! { @if let Some(at) = event.at { (words::time(at)) } @else { "-" } };
         [classed("time", at), cell(kind(event)), cell(&event.reason), cell(&event.note)]
@@ -244,7 +244,7 @@ pub(super) fn told(told: &[Message]) -> Markup {
     section("told-h", "Events and holds", &content)
 }
 
-fn kind(event: &Message) -> Markup {
+fn kind(event: &Message) -> Html {
     match (event.action.as_str(), event.warning) {
         ("hold", _) => words::badge(Tone::Wait, "hold"),
         (action, true) => words::badge(Tone::Bad, action),
@@ -253,7 +253,7 @@ fn kind(event: &Message) -> Markup {
 }
 
 /// The records of its ledger, newest first.
-pub(super) fn history(set: &SetSummary) -> Markup {
+pub(super) fn history(set: &SetSummary) -> Html {
     let records = set.ledger().map(|ledger| ledger.records.as_slice()).unwrap_or_default();
     let columns = ["Time", "Pod", "Reason", "Hook", "Attempt", "Verdict", "Message"];
     let content = html! {

@@ -8,7 +8,7 @@ use guardian_core::ledger::Episode;
 use guardian_core::problem::{Entry, Problem};
 use guardian_objects::quantity::counted;
 use jiff::Timestamp;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::table::{self, Cell, cell, name};
 use super::words::{self, Tone};
@@ -26,7 +26,7 @@ const CAUSES: usize = 2;
 const EPISODES: usize = 3;
 
 /// The number of StatefulSets by state, and their problems.
-pub(super) fn summary(view: &View, base: &str) -> Markup {
+pub(super) fn summary(view: &View, base: &str) -> Html {
     let troubled = view.sets.iter().map(|set| (set, set.problems(view.at)));
     let troubled: Vec<(&SetSummary, Vec<Problem>)> =
         troubled.filter(|(_, problems)| problems.iter().any(Problem::is_open)).collect();
@@ -52,7 +52,7 @@ pub(super) fn summary(view: &View, base: &str) -> Markup {
 }
 
 /// One line for each cause, the critical ones first.
-fn problems(troubled: &[(&SetSummary, Vec<Problem>)], all: bool, base: &str) -> Markup {
+fn problems(troubled: &[(&SetSummary, Vec<Problem>)], all: bool, base: &str) -> Html {
     let mut entries = Vec::new();
     troubled.iter().for_each(|(set, problems)| entries.extend(Entry::all(problems).into_iter().map(|entry| (*set, entry))));
     entries.sort_by_key(|(_, entry)| Reverse(entry.severity()));
@@ -75,7 +75,7 @@ fn problems(troubled: &[(&SetSummary, Vec<Problem>)], all: bool, base: &str) -> 
     }
 }
 
-fn link(set: &SetSummary, all: bool, base: &str) -> Markup {
+fn link(set: &SetSummary, all: bool, base: &str) -> Html {
     let address = format!("{base}sets/{}/{}", set.namespace.name, set.name());
     html! { @if all { span.muted { (set.namespace.name) "/" } } a href=(address) { (set.name()) } }
 }
@@ -86,7 +86,7 @@ fn is_busy(set: &SetSummary) -> bool {
 }
 
 /// The table.
-pub(super) fn sets(view: &View, base: &str) -> Markup {
+pub(super) fn sets(view: &View, base: &str) -> Html {
     let all = view.scope == Scope::Enabled;
     let columns = ["StatefulSet", "State", "Ready", "Pods", "Policy", "Proven backup", "Last failure", "In progress"];
     html! {
@@ -117,7 +117,7 @@ fn row(set: &SetSummary, all: bool, base: &str, now: Timestamp) -> [Cell; 8] {
 }
 
 /// The state, the number of problems, and whether the StatefulSet is on hold.
-fn state(set: &SetSummary, now: Timestamp) -> Markup {
+fn state(set: &SetSummary, now: Timestamp) -> Html {
     let problems = set.problems(now);
     let entries = Entry::all(&problems);
     let worst = entries.iter().map(Entry::severity).max();
@@ -130,7 +130,7 @@ fn state(set: &SetSummary, now: Timestamp) -> Markup {
     }
 }
 
-fn chips(set: &SetSummary) -> Markup {
+fn chips(set: &SetSummary) -> Html {
     html! {
         @if set.pods.is_empty() { span.muted { "-" } } @else {
             span.chips {
@@ -142,7 +142,7 @@ fn chips(set: &SetSummary) -> Markup {
 }
 
 /// The policy's name and revision. Two revisions if the one in force is not the one that was written.
-pub(super) fn policy(set: &SetSummary) -> Markup {
+pub(super) fn policy(set: &SetSummary) -> Html {
     html! {
         @match set.policy() {
             None => span.muted { "-" },
@@ -163,7 +163,7 @@ pub(super) fn policy(set: &SetSummary) -> Markup {
 }
 
 /// When a backup was last restored in a proof.
-fn proven_backup(set: &SetSummary) -> Markup {
+fn proven_backup(set: &SetSummary) -> Html {
     html! {
         @match set.proof() {
             None => span.muted { "-" },
@@ -178,7 +178,7 @@ fn proven_backup(set: &SetSummary) -> Markup {
     }
 }
 
-fn last_failure(set: &SetSummary) -> Markup {
+fn last_failure(set: &SetSummary) -> Html {
     html! {
         @match set.last_failure() {
             None => span.muted { "-" },
@@ -190,7 +190,7 @@ fn last_failure(set: &SetSummary) -> Markup {
     }
 }
 
-fn going_on(set: &SetSummary) -> Markup {
+fn going_on(set: &SetSummary) -> Html {
     let operations = set.operations();
     let open = set.ledger().into_iter().flat_map(|ledger| ledger.state.episodes.values());
     let open: Vec<&Episode> =

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use guardian_core::ledger::{Episode, Record, Verdict};
 use jiff::{SignedDuration, Timestamp};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{table, words};
 use guardian_core::known::{SetSummary, StoredLedger};
@@ -21,7 +21,7 @@ const LANES: usize = 24;
 const STEP: i64 = 60;
 
 /// The section of the page.
-pub(super) fn section(set: &SetSummary, now: Timestamp) -> Markup {
+pub(super) fn section(set: &SetSummary, now: Timestamp) -> Html {
     let Some(ledger) = set.ledger().filter(|ledger| !(ledger.records.is_empty() && ledger.state.episodes.is_empty())) else {
         return html! {};
     };
@@ -71,7 +71,7 @@ impl Span {
     }
 }
 
-fn lane(pod: &str, shown: &[&Record], ledger: &StoredLedger, span: &Span) -> Markup {
+fn lane(pod: &str, shown: &[&Record], ledger: &StoredLedger, span: &Span) -> Html {
     let mut records: Vec<&&Record> = shown.iter().filter(|record| record.pod == pod).collect();
     // More important records are drawn over less important ones.
     records.sort_by_key(|record| words::verdict(record.verdict));
@@ -92,7 +92,7 @@ fn lane(pod: &str, shown: &[&Record], ledger: &StoredLedger, span: &Span) -> Mar
 }
 
 /// A bar from the start of an operation in progress to the right edge.
-fn bar(episode: &Episode, span: &Span) -> Markup {
+fn bar(episode: &Episode, span: &Span) -> Html {
     let from = span.position(episode.opened).unwrap_or(0.0);
     let width = format!("{:.2}%", (100.0 - from).max(0.6));
     html! {
@@ -102,7 +102,7 @@ fn bar(episode: &Episode, span: &Span) -> Markup {
     }
 }
 
-fn point(record: &Record, x: f64) -> Markup {
+fn point(record: &Record, x: f64) -> Html {
     html! {
         svg x=(percent(x)) y="11" overflow="visible" class={ "point " (words::verdict(record.verdict).class()) } {
             title { (words::text(record.at)) " " (record.reason) ", " (record.hook) " " (record.verdict.as_str()) }
@@ -112,7 +112,7 @@ fn point(record: &Record, x: f64) -> Markup {
 }
 
 /// The shape for a verdict. `Skipped` looks like `Superseded`.
-fn shape(verdict: Verdict) -> Markup {
+fn shape(verdict: Verdict) -> Html {
     html! {
         @match verdict {
             Verdict::Succeeded => circle cx="0" cy="0" r="4.5" {},
@@ -124,7 +124,7 @@ fn shape(verdict: Verdict) -> Markup {
     }
 }
 
-fn axis(span: &Span) -> Markup {
+fn axis(span: &Span) -> Html {
     let whole = span.to.duration_since(span.from);
     let pattern = if whole <= SignedDuration::from_hours(24) { "%H:%M" } else { "%d %b" };
     html! {
@@ -141,7 +141,7 @@ fn axis(span: &Span) -> Markup {
     }
 }
 
-fn legend() -> Markup {
+fn legend() -> Html {
     let verdicts = [Verdict::Succeeded, Verdict::Retrying, Verdict::Failed, Verdict::Superseded, Verdict::Noted];
     html! {
         ul.legend aria-label="Legend" {

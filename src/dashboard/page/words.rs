@@ -4,7 +4,7 @@ use guardian_core::guard_status::State;
 use guardian_core::ledger::Verdict;
 use guardian_core::problem::{Entry, Severity};
 use jiff::Timestamp;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use guardian_core::known::{self, Phase, PodSummary, SetSummary};
 
@@ -33,7 +33,7 @@ impl Tone {
 }
 
 /// A tick, a clock, a cross or a dash.
-pub(super) fn mark(tone: Tone) -> Markup {
+pub(super) fn mark(tone: Tone) -> Html {
     let path = match tone {
         Tone::Good => "M3.2 6.3 5.2 8.3 8.9 3.9",
         Tone::Wait => "M6 3.2V6.2L8 7.4",
@@ -49,12 +49,12 @@ pub(super) fn mark(tone: Tone) -> Markup {
 }
 
 /// A mark with a text.
-pub(super) fn badge(tone: Tone, word: &str) -> Markup {
+pub(super) fn badge(tone: Tone, word: &str) -> Html {
     html! { span class={ "badge " (tone.class()) } { (mark(tone)) (word) } }
 }
 
 /// The state of a StatefulSet.
-pub(super) fn state(set: &SetSummary) -> Markup {
+pub(super) fn state(set: &SetSummary) -> Html {
     let tone = match set.guard.state {
         State::Guarded => Tone::Good,
         State::Pending | State::Unguarded | State::AwaitsApproval | State::Leaving => Tone::Wait,
@@ -65,7 +65,7 @@ pub(super) fn state(set: &SetSummary) -> Markup {
 }
 
 /// The kind of a problem, in the tone of its severity.
-pub(super) fn problem(entry: &Entry<'_>) -> Markup {
+pub(super) fn problem(entry: &Entry<'_>) -> Html {
     badge(severity(entry.severity()), entry.kind.name())
 }
 
@@ -97,7 +97,7 @@ pub(super) const fn phase(phase: Phase) -> Tone {
 }
 
 /// The number of ready pods and replicas, highlighted if some are not ready.
-pub(super) fn ready(set: &SetSummary) -> Markup {
+pub(super) fn ready(set: &SetSummary) -> Html {
     let ready = set.object.ready_replicas();
     let replicas = set.object.replicas();
     let class = if ready >= replicas { "num" } else { "num lacking" };
@@ -105,7 +105,7 @@ pub(super) fn ready(set: &SetSummary) -> Markup {
 }
 
 /// A pod with its ordinal and its role.
-pub(super) fn chip(pod: &PodSummary) -> Markup {
+pub(super) fn chip(pod: &PodSummary) -> Html {
     let word = match (pod.stopping, pod.ready) {
         (true, _) => "stopping",
         (_, true) => "ready",
@@ -126,18 +126,18 @@ pub(super) fn chip(pod: &PodSummary) -> Markup {
 }
 
 /// A revision, shortened. The tooltip shows all of it.
-pub(super) fn revision(revision: &str) -> Markup {
+pub(super) fn revision(revision: &str) -> Html {
     let short: String = revision.chars().take(8).collect();
     html! { code.revision title=(revision) { (short) } }
 }
 
 /// A time that the script shows as an age.
-pub(super) fn age(at: Timestamp) -> Markup {
+pub(super) fn age(at: Timestamp) -> Html {
     html! { time.age datetime=(known::time(at)) { (text(at)) } }
 }
 
 /// A time.
-pub(super) fn time(at: Timestamp) -> Markup {
+pub(super) fn time(at: Timestamp) -> Html {
     html! { time datetime=(known::time(at)) { (text(at)) } }
 }
 
@@ -146,7 +146,7 @@ pub(super) fn text(at: Timestamp) -> String {
 }
 
 /// A sentence with commands in backquotes. Those of the guardian and of kubectl get a line of their own, from which they can be copied.
-pub(super) fn prose(text: &str) -> Markup {
+pub(super) fn prose(text: &str) -> Html {
     let parts: Vec<&str> = text.split('`').collect();
     let is_command = |part: &str| ["guardian ", "kubectl "].iter().any(|program| part.starts_with(program));
     html! {

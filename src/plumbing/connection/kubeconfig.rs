@@ -111,7 +111,7 @@ mod tests {
 
     /// What a command says that uses this server and this user, or `None` if it gets a client.
     async fn problem(server: &str, user: &str) -> Option<String> {
-        let _ = rustls::crypto::ring::default_provider().install_default();
+        let _ = guardian_cluster::tls::provider().install_default();
         let folder = tempfile::tempdir().unwrap();
         let cluster = format!("clusters: [{{name: k, cluster: {{server: '{server}', certificate-authority-data: ''}}}}]");
         let context = "current-context: c\ncontexts: [{name: c, context: {cluster: k, user: u}}]";

@@ -103,7 +103,7 @@ fn connector(config: &Config, patience: Patience) -> Result<(Connector, String),
         return Ok((Connector::new(direct.map_response(MaybeHttpsStream::Http).map_err(BoxError::from)), String::new()));
     };
     // It separates the credentials from the address, and decodes them.
-    let parser = Matcher::builder().all(url.to_string()).build();
+    let parser = Matcher::builder().all(url.to_string()).build_strict().map_err(|_| TransportError::Proxy)?;
     let proxy = parser.intercept(&config.cluster_url).ok_or(TransportError::Proxy)?;
     let connector = match proxy.uri().scheme_str() {
         Some("socks5" | "socks5h") => {

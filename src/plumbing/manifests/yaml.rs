@@ -43,11 +43,11 @@ pub(super) fn read(text: &str, damaged: bool) -> Result<Option<Node>, Problem> {
     let mut document = None;
     loop {
         match reader.next()? {
-            (Event::StreamEnd, _) => return Ok(document),
-            (Event::DocumentStart(..), span) if document.is_some() => {
+            (Event::StreamEnd { .. }, _) => return Ok(document),
+            (Event::DocumentStart { .. }, span) if document.is_some() => {
                 return Err(problem(&span, "kubectl reads nothing from here on: write --- in a line of its own before it"));
             }
-            (Event::StreamStart | Event::DocumentStart(..) | Event::DocumentEnd, _) => {}
+            (Event::StreamStart { .. } | Event::DocumentStart { .. } | Event::DocumentEnd { .. }, _) => {}
             (event, span) => document = Some(reader.node(event, &span)?),
         }
     }
@@ -63,21 +63,22 @@ struct Reader<'t> {
 
 impl<'t> Reader<'t> {
     fn next(&mut self) -> Result<(Event<'t>, Span), Problem> {
-        self.events.next_event().unwrap_or_else(|| Ok((Event::StreamEnd, Span::default()))).map_err(|error| syntax(&error))
+        let event = self.events.next_event().ok_or_else(|| problem(&Span::default(), "the text ends too early"))?;
+        event.map_err(|error| syntax(&error))
     }
 
     /// The value that begins with this event.
     fn node(&mut self, event: Event<'t>, span: &Span) -> Result<Node, Problem> {
         let (content, anchor) = match event {
-            Event::Scalar(text, style, anchor, tag) => {
+            Event::Scalar { value: text, style, anchor_id: anchor, tag, .. } => {
                 self.check(&text, span)?;
-                let is_plain = style == ScalarStyle::Plain;
+                let is_plain = matches!(style, ScalarStyle::Plain { .. });
                 let scalar = scalar::read(&text, is_plain, tag.as_deref()).map_err(|message| problem(span, message))?;
                 (Content::Scalar(scalar), anchor)
             }
-            Event::SequenceStart(_, anchor, _) => (Content::List(self.list()?), anchor),
-            Event::MappingStart(_, anchor, _) => (Content::Map(self.map()?), anchor),
-            Event::Alias(anchor) => (self.copy(anchor, span)?, 0),
+            Event::SequenceStart { anchor_id: anchor, .. } => (Content::List(self.list()?), anchor),
+            Event::MappingStart { anchor_id: anchor, .. } => (Content::Map(self.map()?), anchor),
+            Event::Alias { anchor_id: anchor, .. } => (self.copy(anchor, span)?, 0),
             _ => return Err(problem(span, "the text ends too early")),
         };
         let node = Node { place: place(span), content };
@@ -91,7 +92,7 @@ impl<'t> Reader<'t> {
         let mut items = Vec::new();
         loop {
             match self.next()? {
-                (Event::SequenceEnd, _) => return Ok(items),
+                (Event::SequenceEnd { .. }, _) => return Ok(items),
                 (event, span) => items.push(self.node(event, &span)?),
             }
         }
@@ -103,8 +104,8 @@ impl<'t> Reader<'t> {
         loop {
             let (event, span) = self.next()?;
             let merges = match &event {
-                Event::MappingEnd => return Ok(members),
-                Event::Scalar(text, ScalarStyle::Plain, ..) => text == "<<",
+                Event::MappingEnd { .. } => return Ok(members),
+                Event::Scalar { value: text, style: ScalarStyle::Plain { .. }, .. } => text == "<<",
                 _ => false,
             };
             let key = self.node(event, &span)?;

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use guardian_cluster::clock::Clock;
 use guardian_core::exclusion::Operation;
 use guardian_core::ledger::{Exchange, ExchangeStage, Ledger, Load, Replacement, Replay, Shutdown, State};
 use guardian_objects::names;
@@ -125,7 +126,7 @@ fn check_row(First { record, words, way_on, row }: &First) {
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
-    let may_update = store_ledger(&world.api, *record).admit(Operation::Update, "shop", "db", Timestamp::now()).is_ok();
+    let may_update = store_ledger(&world.api, *record).admit(Operation::Update, "shop", "db", Clock::system().now()).is_ok();
     assert_eq!(may_update, row.ends_with('.'), "the controller's update");
 }
 
@@ -187,7 +188,7 @@ fn beside_a_replacement() {
 #[test]
 fn beside_a_shutdown() {
     check_row(&First {
-        record: |state| state.shutdown = Some(Shutdown { left: 2, asked: Timestamp::now(), ..Shutdown::default() }),
+        record: |state| state.shutdown = Some(Shutdown { left: 2, asked: Clock::system().now(), ..Shutdown::default() }),
         words: "is shutting down",
         way_on: "guardian start",
         row: ".xxxxxx.xx.",
@@ -197,7 +198,7 @@ fn beside_a_shutdown() {
 #[test]
 fn beside_a_way_out() {
     check_row(&First {
-        record: |state| state.leaving = Some(Timestamp::now()),
+        record: |state| state.leaving = Some(Clock::system().now()),
         words: "is leaving the guardian",
         way_on: "guardian guard",
         row: ".xxxxxxx...",

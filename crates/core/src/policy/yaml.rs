@@ -19,6 +19,9 @@ pub(super) fn read(text: &str) -> Result<Document, PolicyError> {
     let options = serde_saphyr::options! {
         duplicate_keys: DuplicateKeyPolicy::Error,
         strict_booleans: true,
+        // Stored policies may quote a number, as the templates of charts do, and may have a tag on a key.
+        coerce_quoted_scalars: true,
+        reject_tagged_field_names: false,
         with_snippet: false,
         budget: serde_saphyr::budget! { max_depth: MAX_DEPTH },
         alias_limits: serde_saphyr::alias_limits! { max_total_replayed_events: MAX_ALIAS_EVENTS },
@@ -119,4 +122,15 @@ pub fn nearest<'a>(word: &str, candidates: impl Iterator<Item = &'a str>) -> Opt
         .filter(|(distance, candidate)| distance * 3 <= candidate.len().max(3))
         .min()
         .map(|(_, candidate)| candidate.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_quoted_number_or_switch_and_a_tagged_key_are_read() {
+        for keys in ["hooks: {rejoin: {command: [x], retries: '3'}}", "cache: \"true\"", "!note cache: true"] {
+            let text = format!("apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\n{keys}");
+            assert_eq!(super::read(&text).err().map(|error| error.to_string()), None, "{keys}");
+        }
+    }
 }

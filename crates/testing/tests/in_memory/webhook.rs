@@ -108,7 +108,7 @@ impl Served {
 fn client(root: rustls::pki_types::CertificateDer<'static>) -> Arc<ClientConfig> {
     let mut roots = RootCertStore::empty();
     roots.add(root).expect("a root");
-    let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
+    let builder = ClientConfig::builder_with_provider(Arc::new(guardian_cluster::tls::provider()));
     let builder = builder.with_protocol_versions(&[&rustls::version::TLS13]).expect("versions");
     Arc::new(builder.with_root_certificates(roots).with_no_client_auth())
 }

@@ -45,7 +45,7 @@ impl Clients {
         Arc::new(Self {
             file: file.into(),
             names: names.to_vec(),
-            provider: Arc::new(rustls::crypto::ring::default_provider()),
+            provider: Arc::new(guardian_cluster::tls::provider()),
             trusted: ArcSwapOption::empty(),
             told: Mutex::default(),
         })

@@ -81,7 +81,7 @@ impl Server {
     async fn try_connect(&self, versions: &[&'static SupportedProtocolVersion]) -> std::io::Result<Client> {
         let mut roots = RootCertStore::empty();
         roots.add(self.authority.0.der().clone()).expect("a root");
-        let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
+        let builder = ClientConfig::builder_with_provider(Arc::new(guardian_cluster::tls::provider()));
         let builder = builder.with_protocol_versions(versions).expect("versions");
         self.connect_as(builder.with_root_certificates(roots).with_no_client_auth()).await
     }

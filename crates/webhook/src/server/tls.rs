@@ -103,7 +103,7 @@ impl Certificates {
         Ok(Arc::new(Self {
             directory: directory.into(),
             names: names.iter().map(parse).collect::<Result<_, _>>()?,
-            provider: Arc::new(rustls::crypto::ring::default_provider()),
+            provider: Arc::new(guardian_cluster::tls::provider()),
             served: ArcSwapOption::empty(),
             expiry,
             refused,

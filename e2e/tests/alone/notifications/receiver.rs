@@ -50,7 +50,9 @@ impl Receiver {
         let address = listener.local_addr()?;
         let identity = rcgen::generate_simple_self_signed([own_ip.to_string()])?;
         let key = PrivateKeyDer::Pkcs8(identity.signing_key.serialize_der().into());
-        let config = ServerConfig::builder().with_no_client_auth().with_single_cert(vec![identity.cert.der().clone()], key)?;
+        let builder = ServerConfig::builder_with_provider(guardian_cluster::tls::provider().into())
+            .with_safe_default_protocol_versions()?;
+        let config = builder.with_no_client_auth().with_single_cert(vec![identity.cert.der().clone()], key)?;
         let tls = TlsAcceptor::from(Arc::new(config));
         let state = watch::Sender::<State>::default();
         let shared = state.clone();

@@ -21,7 +21,10 @@ async fn read_until(stream: &mut (impl AsyncRead + Unpin), end: &str) -> Option<
 async fn post(name: &str, status: u16, secret: &[(&str, &str)]) -> (Result<(), String>, String) {
     let identity = rcgen::generate_simple_self_signed([name.to_owned()]).unwrap();
     let key = PrivateKeyDer::Pkcs8(identity.signing_key.serialize_der().into());
-    let tls = ServerConfig::builder().with_no_client_auth().with_single_cert(vec![identity.cert.der().clone()], key).unwrap();
+    let builder = ServerConfig::builder_with_provider(guardian_cluster::tls::provider().into())
+        .with_safe_default_protocol_versions()
+        .unwrap();
+    let tls = builder.with_no_client_auth().with_single_cert(vec![identity.cert.der().clone()], key).unwrap();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port().to_string();
     let folder = tempfile::tempdir().unwrap();

@@ -185,7 +185,7 @@ pub(crate) fn is_joining(view: &View<'_>, ordinal: u32, pod: &Pod) -> bool {
 fn last(observed: &Observed, holder: &Holder) -> Option<Last> {
     let set = &observed.set;
     let is_same = set.ordinals.len() == 1 || holder_has_volume(observed, holder);
-    let ordinal = Some(holder.ordinal).filter(|_| is_same);
+    let ordinal = is_same.then_some(holder.ordinal);
     set.ordinals.contains(&holder.ordinal).then_some(Last { ordinal, version: holder.version, at: holder.at })
 }
 

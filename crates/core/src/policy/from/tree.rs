@@ -34,8 +34,8 @@ impl Node {
         let mut document = None;
         loop {
             match reader.next()? {
-                (Event::StreamEnd, _) => return document,
-                (Event::StreamStart | Event::DocumentStart(..) | Event::DocumentEnd, _) => {}
+                (Event::StreamEnd { .. }, _) => return document,
+                (Event::StreamStart { .. } | Event::DocumentStart { .. } | Event::DocumentEnd { .. }, _) => {}
                 (event, span) if document.is_none() => document = Some(reader.node(event, &span, 0)?),
                 _ => return None,
             }
@@ -172,12 +172,12 @@ impl<'t> Reader<'t> {
     fn node(&mut self, event: Event<'t>, span: &Span, depth: usize) -> Option<Node> {
         let (content, anchor) = match event {
             _ if depth > MAX_DEPTH => return None,
-            Event::Scalar(text, style, anchor, tag) => {
-                (Content::Text(text.into_owned(), style == ScalarStyle::Plain && tag.is_none()), anchor)
+            Event::Scalar { value: text, style, anchor_id: anchor, tag, .. } => {
+                (Content::Text(text.into_owned(), matches!(style, ScalarStyle::Plain { .. }) && tag.is_none()), anchor)
             }
-            Event::SequenceStart(_, anchor, _) => (Content::List(self.items(depth)?), anchor),
-            Event::MappingStart(_, anchor, _) => (Content::Map(members(self.items(depth)?)?), anchor),
-            Event::Alias(anchor) => {
+            Event::SequenceStart { anchor_id: anchor, .. } => (Content::List(self.items(depth)?), anchor),
+            Event::MappingStart { anchor_id: anchor, .. } => (Content::Map(members(self.items(depth)?)?), anchor),
+            Event::Alias { anchor_id: anchor, .. } => {
                 let node = self.anchors.get(&anchor)?;
                 let (bytes, more) = node.size();
                 self.left = self.left.checked_sub(bytes).filter(|_| depth + more <= MAX_DEPTH)?;
@@ -198,7 +198,7 @@ impl<'t> Reader<'t> {
         let mut items = Vec::new();
         loop {
             match self.next()? {
-                (Event::SequenceEnd | Event::MappingEnd, _) => return Some(items),
+                (Event::SequenceEnd { .. } | Event::MappingEnd { .. }, _) => return Some(items),
                 (event, span) => items.push(self.node(event, &span, depth + 1)?),
             }
         }

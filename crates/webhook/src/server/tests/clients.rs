@@ -46,7 +46,7 @@ impl Checked {
     async fn is_served(&self, identity: Option<&Identity>) -> bool {
         let mut roots = RootCertStore::empty();
         roots.add(self.server.authority.0.der().clone()).expect("a root");
-        let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
+        let builder = ClientConfig::builder_with_provider(Arc::new(guardian_cluster::tls::provider()));
         let builder = builder.with_safe_default_protocol_versions().expect("versions").with_root_certificates(roots);
         let config = match identity {
             Some(Identity { certificate, key }) => {

@@ -65,7 +65,7 @@ fn count(view: &View<'_>, ordinal: u32, pod: &Pod) -> Option<Next> {
         // Only the first start of a pod is about the pod before it.
         let restarted = same_pod.is_some() && answered.is_none_or(|answered| answered.pod_uid != start.pod_uid);
         let origin = data_origin::of(view, ordinal, pod);
-        let reason = start::cause(view, ordinal, pod, Some(&origin).filter(|_| !restarted))?.reason;
+        let reason = start::cause(view, ordinal, pod, (!restarted).then_some(&origin))?.reason;
         let times = same_pod.map_or(1, |known| start.restarts.saturating_sub(known.restarts).max(1));
         let failed = reason.is_failure().then(|| Failure { at: view.now, reason: reason.to_string() });
         let times = usize::try_from(times).unwrap_or(MAX_FAILURES).min(MAX_FAILURES);

@@ -65,7 +65,8 @@ fn is_updating(view: &View<'_>) -> bool {
 
 /// The name of the group, if that has other StatefulSets.
 fn name<'v>(view: &View<'v>) -> Option<&'v str> {
-    Some(view.policy?.group.as_ref()?.name.as_str()).filter(|_| !view.observed.group.others.is_empty())
+    let group = view.policy?.group.as_ref()?;
+    (!view.observed.group.others.is_empty()).then_some(group.name.as_str())
 }
 
 /// An update that waits for a person or its window gives the turn back. One that has failed keeps it, so that the others do not follow.

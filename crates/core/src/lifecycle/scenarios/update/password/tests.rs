@@ -40,7 +40,7 @@ fn roll(example: &mut Example, error: &str, is_for_ever: bool, has_probes: bool)
         for run in example.observed.running.clone() {
             let name = &example.ledger.state.runs[&run].pod;
             let in_primary = example.observed.pods.values().any(|pod| pod.name == *name && is_primary(pod));
-            example.end(&run, ended(Some(error).filter(|_| fails && !in_primary)));
+            example.end(&run, ended((fails && !in_primary).then_some(error)));
         }
         decision.steps.iter().for_each(|step| replace(example, step, true));
         for (ordinal, pod) in example.observed.pods.clone() {

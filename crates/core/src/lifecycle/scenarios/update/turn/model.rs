@@ -60,7 +60,7 @@ struct Turns {
 fn member(at: usize, set: Set) -> GroupMember {
     let granted_by = set.granted_by.map(|uid| uid.to_string());
     let turn = Turn { group: "db".into(), ticket: set.ticket.into(), granted_by, is_over: set.is_over, ..Turn::default() };
-    let (is_outdated, turn) = (set.is_outdated || set.is_updating, Some(turn).filter(|_| set.ticket > 0));
+    let (is_outdated, turn) = (set.is_outdated || set.is_updating, (set.ticket > 0).then_some(turn));
     GroupMember { name: at.to_string(), is_outdated, turn, ..GroupMember::default() }
 }
 
