@@ -75,7 +75,7 @@ fn every_file_has_the_objects_that_kubectl_reads_or_is_refused() {
     }
     let silent = ["a value in an old encoding", "a document after an end marker alone", "a key that appears twice"];
     refused.retain(|form| !silent.contains(&&**form));
-    assert_eq!(refused, ["a quoted text that is not indented"], "kubectl reads it, and replaces nothing without a word");
+    assert_eq!(refused, [""; 0], "kubectl reads it, and replaces nothing without a word");
 }
 
 #[test]
@@ -119,7 +119,6 @@ fn errors_say_what_to_do_with_the_file() {
         (b"a: &a [*a]\n", "f:1:8: this alias stands in the value that it refers to"),
         (bomb.as_bytes(), "f:3:5: there are too many aliases"),
         (b"a:\n\tb: 1\n", "f:2:2: indent with spaces, not with tabs"),
-        (b"a: '1\n2'\n", "f:2:1: indent the lines of a quoted text further than its key"),
         (b"~: 1\n", "f:1:1: this key is empty: write \"\" if you mean an empty text"),
         (b"a: .nan\n", "f:1:4: there is no such number in JSON: write it in quotes"),
         (b"# \xf6\na: 1\nb: |\n  gr\xf6\xdfer\n", "f:4:5: this is not UTF-8: save the file in this encoding"),

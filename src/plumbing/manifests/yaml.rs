@@ -199,7 +199,6 @@ fn syntax(error: &ScanError) -> Problem {
     let message = match error.kind() {
         ErrorKind::RecursionLimitExceeded => "this is nested too deeply".to_owned(),
         ErrorKind::UnknownAnchor => "there is no anchor with this name before it".to_owned(),
-        ErrorKind::InvalidQuotedScalarIndent => "indent the lines of a quoted text further than its key".to_owned(),
         ErrorKind::TabNotAllowed | ErrorKind::TabInBlockIndentation | ErrorKind::TabInIndentation => {
             "indent with spaces, not with tabs".to_owned()
         }

@@ -84,10 +84,10 @@ fn a_task_succeeds_and_prunes_only_when_all_of_its_volumes_are_ready_to_use() {
                 seconds(60).await;
             }
             assert!(succeeded().is_string());
+            let summaries = Vec::from_iter(stage.events().into_iter().filter(|event| event.contains("is ready to use")));
             assert!(
-                stage.events().iter().all(|event| !event.contains("Pod Scheduled") && !event.contains(": : ")),
-                "{:?}",
-                stage.events()
+                matches!(&summaries[..], [only] if only.starts_with("Normal StatefulSet Scheduled: scheduled for")),
+                "{summaries:?}"
             );
             assert_eq!(deleted(&stage), [4, 5]);
         })

@@ -148,7 +148,7 @@ dump_roles() {
 # try_to_dump ID passes the output of pg_dump on, and sets `messages`. The source of a migration has no clients.
 try_to_dump() {
   if [ -z "$amendments" ]; then pass_on='cat'; else pass_on=amend_extensions; fi
-  [ "${GUARDIAN_MIGRATION:-}" = true ] || table_files=$(print_table_files "$1")
+  [ "${GUARDIAN_MIGRATION:-}" = true ] || note_table_files "$1"
   {
     messages=$({
       if [ "${GUARDIAN_MIGRATION:-}" != true ]; then

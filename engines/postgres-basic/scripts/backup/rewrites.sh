@@ -6,6 +6,8 @@ print_table_files() {
   query_in "$1" "select relfilenode || ' ' || to_json(oid::regclass) from pg_class where relkind = 'r' and relpersistence <> 't' and oid >= 16384"
 }
 
+note_table_files() { table_files=$(print_table_files "$1"); }
+
 # unless_rewritten ID COMMAND passes the output of pg_dump to that command, unless a table has another file than in `table_files`.
 unless_rewritten() {
   IFS='' read -r beginning || return 0
