@@ -21,8 +21,11 @@ program() {                                          # rootfs, program, where to
   libraries "$1" "$f"
 }
 libraries() {                                        # rootfs, program: its libraries may be among unpacked $packages
-  local l; ldd "$2" | grep -oE '/[^ ]+' | sort -u | xargs -r realpath -s | while read -r l; do
-    [ -e "$1${l#"${packages-}"}" ] || install -D -m755 "$(readlink -f "$l")" "$1${l#"${packages-}"}"
+  local l place; ldd "$2" | grep -oE '/[^ ]+' | sort -u | xargs -r realpath -s | while read -r l; do
+    place=${l#"${packages-}"}
+    # An image has no ld.so.cache, so it would not find a library in the folder of a newer compiler.
+    case $place in /lib* | /usr/lib*) ;; *) ! grep -qaF "$l" /etc/ld.so.cache || place=/usr/lib/$(uname -m)-linux-gnu/${l##*/};; esac
+    [ -e "$1$place" ] || install -D -m755 "$(readlink -f "$l")" "$1$place"
   done
 }
 pack() {                                             # rootfs, name, config, tags...: the same input gives the same bytes
