@@ -112,7 +112,7 @@ fn positions_count_from_the_beginning_of_the_file() {
 #[test]
 fn errors_say_what_to_do_with_the_file() {
     let bomb = format!("a: &a [{}]\nb: &b [{}]\nc: [{}]\n", "1,".repeat(999), "*a,".repeat(300), "*b,".repeat(300));
-    let cases: [(&[u8], &str); 10] = [
+    let cases: [(&[u8], &str); _] = [
         (b"kind: A\nkind: B\n", "f:2:1: the key kind appears twice: remove one, or write --- between two documents"),
         (b"a: 1\n...\nb: 2\n", "f:3:1: kubectl reads nothing from here on: write --- in a line of its own before it"),
         (b"a: *b\n", "f:1:4: there is no anchor with this name before it"),
