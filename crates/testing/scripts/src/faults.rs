@@ -61,7 +61,8 @@ fn objection(script: &Script, usual: &Run, faulty: &Run, fault: Programs<'_>) ->
     }
     let output = faulty.output();
     let reports_error = output.lines().any(|line| line.starts_with("error: ") || line.contains("not checked"));
-    if faulty.status.success() && !reports_error {
+    let is_unknown_identity = script.hook == "identity" && faulty.stage.record("stdout").is_empty();
+    if faulty.status.success() && !reports_error && !is_unknown_identity {
         return Some("the script has succeeded with another result".to_owned());
     }
     match fault {

@@ -13,7 +13,7 @@ use crate::stage::Stage;
 #[must_use]
 pub struct Script {
     pub(crate) text: String,
-    hook: String,
+    pub(crate) hook: String,
     set: String,
     service: String,
     ordinal: u32,

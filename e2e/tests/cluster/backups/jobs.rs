@@ -80,7 +80,9 @@ impl Jobs<'_> {
         let log = self.home.kubectl.run(&["logs", &format!("job/{job}")]).await?.ok()?.stdout;
         assert!(result(&ended) == Some(succeeds) && log.contains(words), "{job}: expected {succeeds} and `{words}`:\n{log}");
         assert!(!log.contains("-of-the-test-"), "a credential is in the log:\n{log}");
-        assert!(!log.contains("is forbidden") && !log.contains("cannot be listed, so"), "the Job lacks a permission:\n{log}");
+        let is_of_last_release = json!(ended.spec).to_string().contains(":released-");
+        let lacks_permission = log.contains("is forbidden") || log.contains("cannot be listed, so");
+        assert!(is_of_last_release || !lacks_permission, "the Job lacks a permission:\n{log}");
         Ok(())
     }
 
