@@ -1,4 +1,4 @@
-//! No copy gets the folder of its original, whatever the StorageClass does. The proofs run as Jobs, which may not read StorageClasses.
+//! No copy gets the folder of its original, whatever the StorageClass does. The proofs run as Jobs.
 
 use std::panic::{AssertUnwindSafe, resume_unwind};
 

@@ -89,10 +89,12 @@ async fn a_dump_opens_beside_the_database_and_a_moment_beside_a_newer_major_vers
         let restore = "guardian restore time -n $n newer --of $n/postgres --to-time latest --to earlier";
         let restored = bucket.shell(&format!("set -e; n={}\n{newer}\n{restore}", ns.name)).await?.ok()?;
         assert!(restored.stderr.contains("with the image"), "{restored:?}");
-        // A Job may not read the original, so it cannot know how far the log goes.
+        // A Job has the rights to store the newest log of the original first.
         let as_job = bucket.shell(&format!("n={}\n{restore}-by-job --secret {}/restic 2>&1", ns.name, bucket.ns.name)).await?;
-        assert!(as_job.code == Some(1) && as_job.stdout.contains("To restore without them"), "{as_job:?}");
-        assert_eq!(ns.kubectl.exec("earlier", &["psql", "-Atc", "select note from orders"]).await?, "changed\n");
+        assert!(as_job.code == Some(0) && !as_job.stdout.contains("is forbidden"), "{as_job:?}");
+        for pod in ["earlier", "earlier-by-job"] {
+            assert_eq!(ns.kubectl.exec(pod, &["psql", "-Atc", "select note from orders"]).await?, "changed\n");
+        }
         Ok(())
     })
     .await
