@@ -11,6 +11,9 @@ END_MARK='stateful-guardian: end of dump'
 # This file exists from the first change that `load` makes until it has succeeded.
 INCOMPLETE=/guardian/load-is-incomplete
 
+# A migration also dumps a pod that is not guarded, and whose root may be read-only.
+folder_for_notes() { if [ -w /guardian ]; then echo /guardian; else echo /dev/shm; fi; }
+
 # Ends a dump that has printed nothing yet. With this exit code, the guardian tries the next pod.
 decline() {
   echo "$GUARDIAN_POD makes no dump: $1." >&2

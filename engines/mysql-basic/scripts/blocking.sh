@@ -29,7 +29,7 @@ end_when_blocking() {
 
 # unless_blocking PROGRAM [OPTION...] runs mysqldump against the server of this pod.
 unless_blocking() {
-  waiter_file=/guardian/dump-$$.waiter
+  waiter_file=$(folder_for_notes)/dump-$$.waiter
   # shellcheck disable=SC2034 # on_socket reads it.
   (launcher='exec' && on_socket "$@") &
   dumper=$!

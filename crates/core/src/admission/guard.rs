@@ -49,9 +49,7 @@ pub(super) fn judge(review: &Review<'_>, facts: &ClusterFacts, now: Timestamp) -
     let may_lose_claims = request.loses_claims && matches!(verdict.reason, Reason::NothingToGuard | Reason::NoPolicy);
     let verdict = match may_lose_claims.then(|| protection::owner_of_claims(review, facts)) {
         Some(denied) if denied.decision != Decision::Allowed => denied,
-        Some(Verdict { question: question @ Some(_), .. }) if facts.protecting.is_none() || verdict.question.is_none() => {
-            Verdict { question, ..verdict }
-        }
+        Some(Verdict { question: question @ Some(_), .. }) => Verdict { question, ..verdict },
         _ => verdict,
     };
     let for_data = (verdict.decision == Decision::Allowed).then(|| request.judge_template(review, facts, now)).flatten();

@@ -40,7 +40,7 @@ async fn upgrade(app: &Application<'_>) -> Outcome {
     let (ns, digest) = (app.ns, sql(app.ns, FIRST, DIGEST).await?);
     for (target, command, [from, to]) in [
         (SideName::New, "migrate --image postgres:17 --skip-isolation-test --execute", ["postgres:15", "postgres:17"]),
-        (SideName::Old, "exchange undo --yes", ["postgres:17", "postgres:15"]),
+        (SideName::Old, "migrate undo --yes", ["postgres:17", "postgres:15"]),
     ] {
         let merge = async {
             until_exchange(ns, SET, target, Stage::Awaiting).await?;
@@ -67,7 +67,7 @@ async fn restore(app: &Application<'_>, bucket: &Bucket<'_>) -> Outcome {
         .ok()?;
     assert_eq!(sql(ns, FIRST, DIGEST).await?, digest);
     app.sync().await?;
-    app.guardian("exchange undo --yes", SET).await?.ok()?;
+    app.guardian("restore undo --yes", SET).await?.ok()?;
     assert_eq!(sql(ns, FIRST, "select count(*) from orders").await?.trim(), "0");
     app.until_health("Healthy").await.map(drop)
 }

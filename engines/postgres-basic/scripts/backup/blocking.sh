@@ -16,7 +16,7 @@ END_BLOCKING_DUMP="with blocked as (select waiting.query, relation, dump.pid
 # watch_for_waiters ID starts a session that watches those with the name `dump_name`. Every user can read that name, so it must not have the dump's key.
 watch_for_waiters() {
   dump_name=stateful-guardian-$(random_key)
-  waiters=/guardian/$dump_name.waiters
+  waiters=$(folder_for_notes)/$dump_name.waiters
   psql -XAtqw -d "$(uri_of "$1")" -v "patience=${DUMP_MAY_BLOCK:-60}" -v "dump=$dump_name" > "$waiters" 2> /dev/null <<SQL &
 $END_BLOCKING_DUMP
 SQL

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::{NOW, facts, policy};
-use crate::admission::{ClusterFacts, Decision, Reason, Review, StoredObject, Verdict, validate};
+use crate::admission::{ClusterFacts, Decision, Question, Reason, Review, StoredObject, Verdict, validate};
 
 /// The body of a call for the StatefulSet `redis` or its scale, depending on `kind`.
 fn body(kind: &str, operation: &str, object: &str, old: &str) -> String {
@@ -119,6 +119,17 @@ fn in_a_protected_namespace_a_deletion_may_not_take_the_volumes_along() {
             assert_eq!(verdict.reason == Reason::DeletionDenied, is_denied, "{when}, {allowed}");
         }
     }
+}
+
+/// The webhook stops asking at the first answer that does not help, so no other question may come before those of the protection.
+#[test]
+fn a_deletion_in_a_namespace_whose_policy_is_gone_asks_for_all_that_its_denial_needs() {
+    let spec = json!({"volumeClaimTemplates": [{}], "persistentVolumeClaimRetentionPolicy": {"whenDeleted": "Delete"}});
+    let request = body("StatefulSet", "DELETE", "null", &json!({"metadata": {"name": "redis"}, "spec": spec}).to_string());
+    let mut facts = ClusterFacts { protecting: None, policies: BTreeMap::new(), namespaces: BTreeMap::new(), ..all_known("") };
+    assert_eq!(ask(&request, &facts).question, Some(Question::Protection));
+    facts.protecting = Some(vec!["redis".to_owned()]);
+    assert_eq!(ask(&request, &facts).question, Some(Question::Namespace));
 }
 
 #[test]
