@@ -105,6 +105,8 @@ impl Reader<'_> {
             ("redis-sts", SET),
             ("node-1", &drained),
             ("redis:7.4", "redis:7"),
+            // The test cluster does not enforce NetworkPolicies.
+            ("restore snapshot", "restore snapshot --skip-isolation-test"),
             ("20261121-120000", &self.snapshot),
         ];
         let line = own.iter().fold(line.to_owned(), |line, (theirs, own)| line.replace(theirs, own));
