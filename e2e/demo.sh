@@ -1,5 +1,5 @@
 #!/bin/bash
-# The demonstration, in two minutes: a running Redis is scanned, the guardian is installed and guards it, and a killed server rejoins.
+# The demonstration, in two minutes: a running Redis is scanned, the guardian guards it without a restart, and a killed server rejoins.
 # It runs on your cluster or on a new one on this machine: demo/cluster.sh says how it is chosen, demo/load.sh how the image gets there.
 # GUARDIAN=FILE uses a program that is built already.
 set -euo pipefail; cd "$(dirname "$0")/.."
@@ -100,9 +100,18 @@ else
 fi
 run kubectl -n stateful-guardian get pods
 
-step "3. Guard the database" "guardian status -n demo redis"
+step "3. Guard the database. No pod restarts" "guardian status -n demo redis"
 kubectl get priorityclass stateful-guardian-database > /dev/null 2>&1 || note class stateful-guardian-database
+containers() { kubectl -n demo get pods -l app=redis -o jsonpath='{..containerID}'; }
+unguarded=$(containers)
 run guardian guard -n demo redis --yes
+run kubectl -n demo get pods -L stateful-guardian.io/role
+[ -n "$unguarded" ]
+[ "$(containers)" = "$unguarded" ]
+
+step "Your next rollout is a guarded update: the replica goes first, and the primary waits until it has caught up" "guardian status -n demo redis"
+run kubectl -n demo rollout restart statefulset redis
+run guardian update wait -n demo redis
 
 step "What the webhook has added to the StatefulSet, and its line in the audit trail" "guardian explain -n demo redis"
 columns='INIT:..initContainers[*].name,PRIORITY:..priorityClassName,VOLUMES:..template.spec.volumes[*].name'
@@ -154,7 +163,6 @@ Try next:
   export KUBECONFIG=$KUBECONFIG${ours:+ PATH=${PATH%%:*}:\$PATH}
   kubectl -n demo delete pod redis-0                  # a planned stop: preStop runs first
   kubectl -n demo edit configmap redis-policy         # an invalid policy is rejected, with line and column
-  kubectl -n demo rollout restart statefulset redis
   $program history -n demo redis
   $program dashboard -n demo
   make demo-down                                      # removes everything that the demo created

@@ -15,7 +15,7 @@ admission=$(modules admission approval chart guards namespaces offline policies 
 commands="($(modules cli pages run snapshots) or test(charts::a_))"
 metrics=$(modules agents clients metrics prometheus rules)
 # A new module of tests belongs to this suite.
-lifecycle="(binary(cluster) - $(modules advice argo backups charts connections damage data drills engines first_steps groups hardened inspection leaving lost_data migrations own_policy point_in_time running_out stand_ins strategies task_pages volumes) - $admission - $commands - $metrics)"
+lifecycle="(binary(cluster) - $(modules advice argo backups charts connections damage data drills engines first_steps groups hardened in_place inspection leaving lost_data migrations own_policy point_in_time running_out stand_ins strategies task_pages volumes) - $admission - $commands - $metrics)"
 # The suite argo runs these tests with server-side apply. Only the test of the first commit, which is about drift, always runs with both kinds.
 argo_twins='test(/^argo::(protection|updates)::.*::client_side/)'
 volumes='test(/^volumes::/)'
@@ -121,7 +121,7 @@ portable() {
   own_images=$(modules 'engines::(one_incident|etcd|kafka|mongodb|mysql|rabbitmq)' 'charts::.*_basic')
   e2e/monitoring/install.sh
   e2e/helm/install.sh
-  e2e/nextest.sh "binary(cluster) - $(modules argo backups connections damage hardened leaving migrations own_policy persistence point_in_time running_out stand_ins strategies volumes without_shell) - $own_images - $snapshots"
+  e2e/nextest.sh "binary(cluster) - $(modules argo backups connections damage hardened in_place leaving migrations own_policy persistence point_in_time running_out stand_ins strategies volumes without_shell) - $own_images - $snapshots"
   one_at_a_time "binary(alone) - $upgrades - test(alone_client_certificates) - test(alone_node) - $leaving_alone - $volumes - $tight - $notifications - $managed"
 }
 
@@ -140,6 +140,7 @@ case ${1:-} in
   metrics) e2e/nextest.sh "$metrics" ;;
   drills) e2e/nextest.sh "$(modules drills)" ;;
   data) e2e/cluster/databases.sh postgres postgres-basic && e2e/restic/install.sh && e2e/nextest.sh "$(modules data first_steps groups inspection lost_data)" ;;
+  in-place) e2e/cluster/databases.sh postgres postgres-basic && e2e/restic/install.sh && e2e/nextest.sh "$(modules in_place)" ;;
   leaving) leaving ;;
   lifecycle) e2e/cluster/databases.sh postgres galera && e2e/nextest.sh "$lifecycle - $smoke" ;;
   backups) e2e/cluster/databases.sh postgres postgres-basic galera && e2e/restic/install.sh && e2e/nextest.sh "$(modules backups) - $shared_folders - $stored_backups - $backup_and_restore" ;;

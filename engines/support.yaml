@@ -69,6 +69,7 @@ folders:
 - {path: /var/lib/mysql, images: [dhi.io/mysql, dhi.io/mariadb, chainguard/mariadb], unless: [MYSQLDATA, MARIADB_DATA_DIR]}
 - {path: /data/db, images: [dhi.io/mongodb, chainguard/mongodb]}
 - {path: /data, images: [dhi.io/redis, dhi.io/valkey, chainguard/redis, chainguard/valkey]}
+- {path: /default.etcd, images: [coreos/etcd, etcd-development/etcd], unless: [config-file, ETCD_CONFIG_FILE]}
 - {path: /var/lib/mysql, declares: /var/lib/mysql, images: [mysql, mariadb]}
 - {path: /data/db, declares: /data/db, images: [mongo]}
 - {path: /data, declares: /data, images: [redis, valkey/valkey]}

@@ -16,6 +16,7 @@ database:
     probes: [etcdctl]
     port: 2379
   elects: true
+  dataFolderKeys: [data-dir, ETCD_DATA_DIR]
   remedies:
     lostMember: >-
       run `etcdctl member remove ID` and `etcdctl member add NAME --peer-urls URL` in another pod. Then start it on an empty volume, with the
@@ -38,6 +39,8 @@ manifest:
   - scripts/preflight.sh
   - scripts/backup.sh
   - scripts/drill.sh
+  - scripts/inspect.sh
+  - ../shared/stop-server.sh
 with:
   clientCertificate: {variable: ETCDCTL_CERT, is: File, found: true, example: /etc/tls/client.crt}
   clientKey: {variable: ETCDCTL_KEY, is: File, found: true, example: /etc/tls/client.key}

@@ -9,6 +9,8 @@ protect:
   disruptionBudget: true
 role: {script: role.sh, every: 5s}
 update: {strategy: guarded, last: "role:leader"}
+inspect: {script: inspect.sh, every: 5m}
+stop: {script: stop-server.sh, every: 2s, env: {SERVER_PROGRAMS: etcd}}
 hooks:
   rejoin: {script: caught-up.sh, timeout: 10m, retries: 5, firstStart: true}
   switchover: {script: move-leader.sh, target: "role:leader", timeout: 30s, retries: 3, backoff: 2s}

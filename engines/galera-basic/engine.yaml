@@ -34,3 +34,4 @@ manifest:
   - ../mysql-basic/scripts/backup-verify.sh
   - ../mysql-basic/scripts/backup-inventory.sh
   - scripts/drill.sh
+  - ../shared/stop-server.sh

@@ -9,6 +9,7 @@ protect:
   disruptionBudget: true
 update: {strategy: guarded}
 inspect: {script: inspect.sh, every: 30s, timeout: 20s}
+stop: {script: stop-server.sh, every: 2s, env: {SERVER_PROGRAMS: mysqld mariadbd}}
 writes: {script: writes.sh, every: 10s, timeout: 8s}
 # The chart's own init containers may move or upgrade the data, so the check runs after them.
 inject: {initOrder: last}

@@ -32,6 +32,7 @@ manifest:
   - scripts/preflight.sh
   - scripts/inspect.sh
   - scripts/drill.sh
+  - ../shared/stop-server.sh
 with:
   clientCertificate: {variable: CLIENT_CERTIFICATE_FILE, is: File, found: true, example: /etc/tls/client.crt}
   clientKey: {variable: CLIENT_KEY_FILE, is: File, found: true, example: /etc/tls/client.key}

@@ -9,6 +9,7 @@ protect:
   disruptionBudget: true
 role: {script: role.sh, every: 5s}
 inspect: {script: inspect.sh, every: 30s}
+stop: {script: stop-server.sh, every: 2s, env: {SERVER_PROGRAMS: java}}
 update: {strategy: guarded, last: "role:controller"}
 hooks:
   rejoin: {script: in-sync.sh, timeout: 1h, retries: 12, firstStart: true}

@@ -52,6 +52,7 @@ manifest:
   - scripts/backup-verify.sh
   - scripts/backup-inventory.sh
   - scripts/drill.sh
+  - ../shared/stop-server.sh
 with:
   clientCertificate: {variable: CLIENT_CERTIFICATE_FILE, is: File, found: true, example: /etc/tls/client.pem}
   drillPort: {variable: DRILL_PORT, is: Port, found: true, example: "27017"}

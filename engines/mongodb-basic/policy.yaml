@@ -11,6 +11,7 @@ role: {script: role.sh, every: 3s}
 identity: {script: inspect.sh, on: "role:primary"}
 # The server logs some thirty lines for each login.
 inspect: {script: inspect.sh, every: 1m, timeout: 40s}
+stop: {script: stop-server.sh, every: 2s, env: {SERVER_PROGRAMS: mongod}}
 update: {strategy: guarded}
 # The chart's own init containers may move or upgrade the data, so the check runs after them.
 inject: {initOrder: last}

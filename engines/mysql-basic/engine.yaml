@@ -116,3 +116,4 @@ manifest:
   - scripts/backup-verify.sh
   - scripts/compare.sh
   - scripts/drill.sh
+  - ../shared/stop-server.sh

@@ -11,6 +11,7 @@ update: {strategy: guarded}
 role: {script: role.sh}
 identity: {script: identity.sh}
 inspect: {script: inspect.sh, every: 30s, timeout: 20s}
+stop: {script: stop-server.sh, every: 2s, env: {SERVER_PROGRAMS: mysqld mariadbd}}
 # It also runs in replicas, because their source may belong to another StatefulSet.
 writes: {script: writes.sh, every: 10s, timeout: 8s}
 # The chart's own init containers may move or upgrade the data, so the check runs after them.

@@ -26,5 +26,6 @@ manifest:
   - scripts/metrics.sh
   - scripts/preflight.sh
   - scripts/drill.sh
+  - ../shared/stop-server.sh
 with:
   monitorPort: {variable: HOOK_MONITOR_PORT, is: Port, example: "8222", found: true}

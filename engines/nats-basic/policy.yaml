@@ -16,6 +16,8 @@ writes:
   every: 10s
   timeout: 5s
 update: {strategy: guarded, last: "role:leader"}
+inspect: {script: stop-server.sh, every: 5m, env: {SERVER_PROGRAMS: nats-server}}
+stop: {script: stop-server.sh, every: 2s, env: {SERVER_PROGRAMS: nats-server}}
 hooks:
   rejoin:
     script: rejoin.sh

@@ -30,6 +30,7 @@ manifest:
   - scripts/metrics.sh
   - scripts/preflight.sh
   - scripts/drill.sh
+  - ../shared/stop-server.sh
 with:
   port: {variable: HOOK_PORT, is: Port, example: "8200", found: true}
   tokenFile: {variable: HOOK_TOKEN_FILE, is: File, example: /etc/vault-token/token, found: true}

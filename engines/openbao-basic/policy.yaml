@@ -16,6 +16,8 @@ writes:
   timeout: 5s
 # An active server must not be newer than its standbys.
 update: {strategy: guarded, last: "role:active"}
+inspect: {script: stop-server.sh, every: 5m, env: {SERVER_PROGRAMS: bao vault}}
+stop: {script: stop-server.sh, every: 2s, env: {SERVER_PROGRAMS: bao vault}}
 hooks:
   # The timeout includes the time until somebody unseals the pod.
   rejoin:

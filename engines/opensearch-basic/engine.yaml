@@ -43,6 +43,7 @@ manifest:
   - scripts/metrics.sh
   - scripts/preflight.sh
   - scripts/drill.sh
+  - ../shared/stop-server.sh
 with:
   port: {variable: HOOK_PORT, is: Port, example: "9200", found: true}
   user: {variable: HOOK_USER, is: Name, example: admin, found: true}

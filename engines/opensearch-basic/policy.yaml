@@ -12,6 +12,8 @@ role: {script: role.sh, every: 5s}
 writes: {script: writes.sh, every: 15s, timeout: 12s}
 identity: {script: identity.sh, on: "role:manager"}
 update: {strategy: guarded, last: "role:manager"}
+inspect: {script: stop-server.sh, every: 5m, env: {SERVER_PROGRAMS: java}}
+stop: {script: stop-server.sh, every: 2s, env: {SERVER_PROGRAMS: java}}
 hooks:
   rejoin: {script: rejoin.sh, firstStart: true, timeout: 10m, retries: 72, backoff: 1s}
   # The node with the other copy may belong to another StatefulSet, or may have failed since the last `rejoin`.

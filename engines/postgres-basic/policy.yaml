@@ -11,6 +11,8 @@ update: {strategy: guarded}
 role: {script: role.sh}
 identity: {script: identity.sh, on: "role:primary"}
 inspect: {script: inspect.sh, every: 30s, timeout: 20s}
+# SIGTERM would wait for all clients to leave.
+stop: {script: stop-server.sh, every: 2s, env: {SERVER_PROGRAMS: postgres postmaster, STOP_SIGNAL: INT}}
 reserve: {script: reserve.sh, every: 10s, timeout: 20s}
 # It also runs in standbys, because their primary may belong to another StatefulSet.
 writes: {script: writes.sh, every: 10s, timeout: 8s}

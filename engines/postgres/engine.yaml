@@ -37,6 +37,7 @@ manifest:
   - ../postgres-basic/scripts/backup-verify.sh
   - ../postgres-basic/scripts/compare.sh
   - scripts/drill.sh
+  - ../shared/stop-server.sh
 commands: [archive/server.sh, archive/replay.sh, archive/rescue.sh, archive/started.sh]
 with:
   primaryService: {variable: PRIMARY_SERVICE, is: Service, role: primary, example: postgres-primary}

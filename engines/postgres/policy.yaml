@@ -20,6 +20,8 @@ writes:
   timeout: 10s
 identity: {script: identity.sh, on: "role:primary"}
 inspect: {script: inspect.sh, every: 30s, timeout: 20s}
+# SIGTERM would wait for all clients to leave.
+stop: {script: stop-server.sh, every: 2s, env: {SERVER_PROGRAMS: postgres postmaster, STOP_SIGNAL: INT}}
 reserve: {script: reserve.sh, every: 10s, timeout: 20s}
 update: {strategy: guarded}
 hooks:

@@ -26,6 +26,7 @@ manifest:
   - scripts/metrics.sh
   - scripts/preflight.sh
   - scripts/drill.sh
+  - ../shared/stop-server.sh
 unusable:
 # These commands speak Erlang's distribution protocol, but only over IPv4 and without TLS.
 - {parts: [writes, metrics], if: [proto_dist inet_tls, proto_dist inet6]}

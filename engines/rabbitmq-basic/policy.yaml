@@ -8,6 +8,8 @@ protect:
   quorum: majority
   disruptionBudget: true
 update: {strategy: guarded}
+inspect: {script: stop-server.sh, every: 5m, env: {SERVER_PROGRAMS: beam.smp}}
+stop: {script: stop-server.sh, every: 2s, env: {SERVER_PROGRAMS: beam.smp}}
 hooks:
   rejoin: {script: caught-up.sh, timeout: 1h, retries: 5, firstStart: true}
 writes: {script: writes.sh, every: 10s, timeout: 8s}

@@ -73,6 +73,7 @@ manifest:
   - scripts/backup-verify.sh
   - scripts/backup-inventory.sh
   - scripts/drill.sh
+  - ../shared/stop-server.sh
 with:
   port: {variable: HOOK_PORT, is: Port, example: "6379", found: true}
   user: {variable: HOOK_USER, is: Name, example: default, found: true}

@@ -17,6 +17,7 @@ writes:
   timeout: 5s
 identity: {script: inspect.sh, every: 10s}
 inspect: {script: inspect.sh, every: 30s, timeout: 20s}
+stop: {script: stop-server.sh, every: 2s, env: {SERVER_PROGRAMS: redis-server valkey-server}}
 update: {strategy: guarded}
 hooks:
   init: {script: check-data.sh, timeout: 10m, onFailure: block, onlyChecks: true}

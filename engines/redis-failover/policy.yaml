@@ -28,6 +28,7 @@ writes:
 # preStop writes a snapshot, so this Redis is no cache, even without save points.
 identity: {script: inspect.sh, every: 10s, env: {KEEPS_DATA: "true"}}
 inspect: {script: inspect.sh, every: 30s, timeout: 20s, env: {KEEPS_DATA: "true"}}
+stop: {script: stop-server.sh, every: 2s, env: {SERVER_PROGRAMS: redis-server valkey-server}}
 update: {strategy: guarded}
 hooks:
   init:

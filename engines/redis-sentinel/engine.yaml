@@ -17,12 +17,14 @@ manifest:
   - scripts/switchover.sh
   - ../redis-basic/scripts/metrics.sh
   - scripts/preflight.sh
-  - ../redis-basic/scripts/inspect.sh
+  - scripts/inspect.sh
+  - scripts/sentinels.sh
   - ../redis-basic/scripts/backup-dump.sh
   - ../redis-basic/scripts/backup-load.sh
   - ../redis-basic/scripts/backup-verify.sh
   - ../redis-basic/scripts/backup-inventory.sh
   - scripts/drill.sh
+  - ../shared/stop-server.sh
 with:
   port: {variable: HOOK_PORT, is: Port, example: "6379", found: true}
   user: {variable: HOOK_USER, is: Name, example: default, found: true}

@@ -19,6 +19,7 @@ writes:
   timeout: 5s
 identity: {script: inspect.sh, every: 10s}
 inspect: {script: inspect.sh, every: 30s, timeout: 20s}
+stop: {script: stop-server.sh, every: 2s, env: {SERVER_PROGRAMS: redis-server valkey-server}}
 update: {strategy: guarded}
 hooks:
   init: {script: check-data.sh, timeout: 10m, onFailure: block, onlyChecks: true}
@@ -42,6 +43,7 @@ tasks:
   verify: {script: backup-verify.sh, target: "role:primary", timeout: 12h}
   inventory: {script: backup-inventory.sh, target: "role:primary", timeout: 10m}
   preflight: {script: preflight.sh}
+  forget-dead-sentinels: {script: sentinels.sh, target: "role:primary", timeout: 5m}
   reload-certificate: {script: inspect.sh, timeout: 1m, retries: 2}
 monitor: {script: monitor.sh}
 metrics:
@@ -60,6 +62,13 @@ metrics:
   help: Replicas that are connected to this pod
   script: metrics.sh
   every: 30s
+- name: redis_sentinels_with_dead_entries
+  type: gauge
+  help: Sentinels that count dead ones, and can be reset safely
+  script: sentinels.sh
+  on: "role:primary"
+  every: 1m
+  timeout: 20s
 - name: tls_certificate_expiry_timestamp_seconds
   type: gauge
   help: End of validity of the certificate that clients see
@@ -77,6 +86,9 @@ rules:
 - name: renewed-certificate
   when: {metric: tls_certificate_files_changed, above: 0}
   do: [{run: reload-certificate}]
+- name: dead-sentinels
+  when: {metric: redis_sentinels_with_dead_entries, above: 0}
+  do: [{run: forget-dead-sentinels}]
 drill:
   write: {script: drill.sh}
   session: {script: drill.sh}

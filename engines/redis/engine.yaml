@@ -27,6 +27,7 @@ manifest:
   - ../redis-basic/scripts/backup-verify.sh
   - ../redis-basic/scripts/backup-inventory.sh
   - scripts/drill.sh
+  - ../shared/stop-server.sh
 findsUnreadyPods: true
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /data}

@@ -18,6 +18,7 @@ writes:
   every: 6s
   timeout: 5s
 inspect: {script: inspect.sh, every: 1m, timeout: 20s}
+stop: {script: stop-server.sh, every: 2s, env: {SERVER_PROGRAMS: redis-server valkey-server}}
 hooks:
   init:
     script: new-volume.sh

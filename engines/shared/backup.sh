@@ -9,10 +9,10 @@ HEADER='-- stateful-guardian dump 1'
 # shellcheck disable=SC2034 # Some formats mark their end themselves.
 END_MARK='stateful-guardian: end of dump'
 # This file exists from the first change that `load` makes until it has succeeded.
-INCOMPLETE=/guardian/load-is-incomplete
+INCOMPLETE=${GUARDIAN_DIR:-/guardian}/load-is-incomplete
 
 # A migration also dumps a pod that is not guarded, and whose root may be read-only.
-folder_for_notes() { if [ -w /guardian ]; then echo /guardian; else echo /dev/shm; fi; }
+folder_for_notes() { if [ -w "${GUARDIAN_DIR:-/guardian}" ]; then echo "${GUARDIAN_DIR:-/guardian}"; else echo /dev/shm; fi; }
 
 # Ends a dump that has printed nothing yet. With this exit code, the guardian tries the next pod.
 decline() {

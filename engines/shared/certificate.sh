@@ -12,7 +12,7 @@
 #   load_certificate    a function that makes the server load the files. It fails with a message if the server keeps the old ones
 #   served_expiry       a function that prints the end of validity as Unix time, or nothing if it cannot be found out
 # shellcheck disable=SC2154 # The script that includes this file sets the variables.
-RELOAD_NOTE=/guardian/certificate-reload EXPIRY_NOTE=/guardian/certificate-expiry
+RELOAD_NOTE=${GUARDIAN_DIR:-/guardian}/certificate-reload EXPIRY_NOTE=${GUARDIAN_DIR:-/guardian}/certificate-expiry
 
 # describe_files FORMAT prints a line of stat for each file. The kubelet renews a Secret by changing a link, so links are followed.
 describe_files() {

@@ -11,7 +11,7 @@ is_jks() { [ "$(od -An -N4 -tx1 "$1")" = " fe ed fe ed" ]; }
 
 # OpenSSL cannot read JKS, so Java converts the file, once for each version of it. The copy is encrypted with the same password.
 convert_jks() {
-  local copy=/guardian/key-store.p12
+  local copy=${GUARDIAN_DIR:-/guardian}/key-store.p12
   if [[ ! $copy -nt $key_store ]]; then
     # `preflight` writes nothing.
     [ "${may_write:-true}" = true ] || return 1
@@ -90,7 +90,7 @@ tls_advice() {
 
 # Ends `preflight` if it could connect only after converting the key store.
 end_if_jks_is_unconverted() {
-  if $uses_tls && [[ -z ${CLIENT_CERTIFICATE_FILE:-} && -r $key_store && ! /guardian/key-store.p12 -nt $key_store ]] && is_jks "$key_store"; then
+  if $uses_tls && [[ -z ${CLIENT_CERTIFICATE_FILE:-} && -r $key_store && ! "${GUARDIAN_DIR:-/guardian}/key-store.p12" -nt $key_store ]] && is_jks "$key_store"; then
     warning "The connection was not tested, because the hooks first have to convert the JKS file $key_store. Check again once the pod is guarded. [not-checked]"
     exit 0
   fi

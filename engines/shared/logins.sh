@@ -19,17 +19,17 @@ short_digest() { printf '%s' "$1" | sha256sum | cut -c 1-6; }
 # note_failure ACCOUNT STATE SECONDS CODE notes that a login has failed. The note holds for these seconds, unless the state changes.
 note_failure() {
   ${may_write:-true} || return 0
-  { echo "$(short_digest "$2") $(($(date +%s) + $3)) $4" > "/guardian/failed-login-$(short_digest "$1")"; } 2> /dev/null || true
+  { echo "$(short_digest "$2") $(($(date +%s) + $3)) $4" > "${GUARDIAN_DIR:-/guardian}/failed-login-$(short_digest "$1")"; } 2> /dev/null || true
 }
 
 # recall_failure ACCOUNT STATE sets `code` to that of a note which still holds, and fails if there is none.
 # shellcheck disable=SC2034 # The script that includes this file reads the variable.
 recall_failure() {
-  { read -r _digest _end code < "/guardian/failed-login-$(short_digest "$1")"; } 2> /dev/null &&
+  { read -r _digest _end code < "${GUARDIAN_DIR:-/guardian}/failed-login-$(short_digest "$1")"; } 2> /dev/null &&
     [ "$_digest" = "$(short_digest "$2")" ] && [ "$(date +%s)" -lt "${_end:-0}" ]
 }
 
-forget_failures() { rm -f /guardian/failed-login-*; }
+forget_failures() { rm -f "${GUARDIAN_DIR:-/guardian}/failed-login-"*; }
 
 # report_rejection ACCOUNT SETTING [CONSEQUENCE]
 report_rejection() {
@@ -40,7 +40,7 @@ report_rejection() {
 report_unchecked() { printf '%s\n' "warning: The password of $(printable "$1") was not checked, because $2. [not-checked]"; }
 
 # The task store-password logs in with the password in this file, if the server accepts none that the pod has.
-PREVIOUS_PASSWORD=/guardian/previous-password
+PREVIOUS_PASSWORD=${GUARDIAN_DIR:-/guardian}/previous-password
 
 # Sets `previous_password`, and deletes the file, so that it serves one run.
 # shellcheck disable=SC2034 # The script that includes this file reads the variable.

@@ -41,7 +41,7 @@ remember_server() {
 
 # start_client COMMAND... starts a client, which reads from descriptor 7 and writes to descriptor 8.
 start_client() {
-  _pipe=/guardian/monitor-$$
+  _pipe=${GUARDIAN_DIR:-/guardian}/monitor-$$
   rm -f $_pipe.in $_pipe.out
   mkfifo -m 600 $_pipe.in $_pipe.out
   "$@" < $_pipe.in > $_pipe.out &
@@ -77,7 +77,7 @@ has_free_space() {
 answer_certificate() {
   case $3 in *[!"$NEWLINE"]*) ;; *) case $1 in *changed) reply 0;; *) reply;; esac; return;; esac
   _reload='' _has_settled=''
-  if [ -e /guardian/certificate-reload ] && read -r _reload < /guardian/certificate-reload; then
+  if [ -e "${GUARDIAN_DIR:-/guardian}/certificate-reload" ] && read -r _reload < "${GUARDIAN_DIR:-/guardian}/certificate-reload"; then
     _has_settled=$(($(date +%s) - ${_reload%% *} >= 120))
   fi
   # shellcheck disable=SC2086 # It is a list.

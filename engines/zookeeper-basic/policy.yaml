@@ -10,6 +10,8 @@ protect:
 role: {script: role.sh, every: 5s}
 # ZooKeeper cannot transfer its leadership, and serves nobody during an election. So the leader goes last, and there is only one election.
 update: {strategy: guarded, last: "role:leader"}
+inspect: {script: stop-server.sh, every: 5m, env: {SERVER_PROGRAMS: java}}
+stop: {script: stop-server.sh, every: 2s, env: {SERVER_PROGRAMS: java}}
 hooks:
   rejoin: {script: caught-up.sh, timeout: 10m, retries: 5, firstStart: true}
 writes: {script: writes.sh, every: 10s, timeout: 8s}

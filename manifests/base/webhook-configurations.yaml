@@ -58,7 +58,8 @@ webhooks:
   - name: is-guarded
     expression: >-
       oldObject == null ? object.metadata.?annotations[?'stateful-guardian.io/policy'].hasValue()
-      : oldObject.spec.template.?metadata.?annotations[?'stateful-guardian.io/injected'].hasValue() && !has(oldObject.metadata.deletionTimestamp)
+      : !has(oldObject.metadata.deletionTimestamp) && (oldObject.spec.template.?metadata.?annotations[?'stateful-guardian.io/injected'].hasValue() ||
+      oldObject.metadata.?annotations[?'stateful-guardian.io/guarded-in-place'].hasValue())
   - name: is-neither-on-hold-nor-excluded
     expression: >-
       [object == null ? oldObject : object].all(set, !set.metadata.?annotations[?'stateful-guardian.io/hold'].hasValue() &&
@@ -302,7 +303,8 @@ webhooks:
   - name: is-guarded
     expression: >-
       oldObject == null ? object.metadata.?annotations[?'stateful-guardian.io/policy'].hasValue()
-      : oldObject.spec.template.?metadata.?annotations[?'stateful-guardian.io/injected'].hasValue() && !has(oldObject.metadata.deletionTimestamp)
+      : !has(oldObject.metadata.deletionTimestamp) && (oldObject.spec.template.?metadata.?annotations[?'stateful-guardian.io/injected'].hasValue() ||
+      oldObject.metadata.?annotations[?'stateful-guardian.io/guarded-in-place'].hasValue())
   - name: is-neither-on-hold-nor-excluded
     expression: >-
       [object == null ? oldObject : object].all(set, !set.metadata.?annotations[?'stateful-guardian.io/hold'].hasValue() &&

@@ -21,8 +21,11 @@ pub(super) struct Args {
     /// Folder with the files `url`, `heartbeat-url`, `ca.crt` and `proxy`, for notifications. They begin when it has a file
     #[arg(long, value_name = "PATH", default_value = "/notifications")]
     notifications: PathBuf,
+    /// The program that is copied into running pods to guard them without a restart
+    #[arg(long, value_name = "PATH", default_value = "/guardian-hook")]
+    runner: PathBuf,
 }
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
-    controller::run(&args.flags.process(connection), &args.identity, &args.notifications)
+    controller::run(&args.flags.process(connection), &args.identity, &args.notifications, &args.runner)
 }

@@ -42,7 +42,7 @@ pub(super) struct Args {
     /// With --eject: restart the pods even if that empties a database, as for a cache
     #[arg(long, requires = "eject")]
     accept_data_loss: bool,
-    /// With --eject: go on even if writes depend on the guardian, a volume is full, or a dump runs
+    /// With --eject: go on even if a pod may not come back, writes depend on the guardian, a volume is full, or a dump runs
     #[arg(long, requires = "eject")]
     accept_outage: bool,
     /// Do not ask for confirmation
@@ -91,9 +91,12 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
             claim::look_ahead(set, accepted).await?;
         }
         let outlooks = eject::outlooks(&cluster, namespace, &guarded).await?;
-        emptied::refuse(&outlooks, args.accept_data_loss)?;
+        emptied::refuse(&outlooks, accepted)?;
         outlooks.iter().filter_map(|outlook| outlook.loss.as_ref()).for_each(|loss| say!("You have accepted that {loss}"));
         args.confirm_restarts(&cluster, &guarded)?;
+        if !args.accept_outage && !args.dry_run {
+            eject::require_images(&sets).await?;
+        }
         let leave_and_eject = async {
             leave().await?;
             args.eject_all(&cluster, &guarded).await

@@ -18,22 +18,23 @@ use crate::ops::check::State;
 use crate::ops::guard::{self, Backups, Dialog, Member, Options, Outcome, Plan};
 use crate::plumbing::connection::Connection;
 use crate::plumbing::failure::Failure;
+use crate::plumbing::leaving::Accepted;
 
-/// Guard a running database: write its policy, check it, and restart its pods safely
+/// Guard a running database without a restart: write its policy, check it, and put it in force
 ///
 /// Writes the policy as `new` does, tests it in the running pods as `check` does, shows what it will do, and asks. Then it enables
-/// the namespace, stores the policy, and restarts one pod at a time, each only after the last one has caught up. It takes all
-/// StatefulSets of the database, the one with the primary last. If an approved policy already selects a StatefulSet, that is used.
+/// the namespace and stores the policy. The controller copies its runner into the running pods, and no pod restarts. The command takes
+/// all StatefulSets of the database. If an approved policy already selects a StatefulSet, that is used.
 ///
-/// Before the first pod stops, a small pod proves that its node can pull and execute the guardian's image. If a guarded pod cannot do
-/// that all the same, the change is taken back. `guardian unguard` is the way out.
+/// The pods get the hooks `init` and `preStop` and their priority with your next change of the template. So a small pod proves now that
+/// their nodes can pull and execute the guardian's image. `guardian unguard` is the way out.
 ///
-/// It refuses a restart that would empty the database, because the data is on no PersistentVolume or is not saved.
+/// --restart makes that change now, and restarts one pod at a time, each only after the last one has caught up. It refuses if the
+/// database may not come back with its data, or if its image has moved or is gone. It exits with 1 if the database does not work afterwards.
 ///
-/// If the server keeps crashing, nothing is tested, and all pods are replaced at once. The database can then be restored.
+/// If the server keeps crashing, nothing is tested. The database can then be restored.
 ///
-/// If the command is interrupted, run it again. Until then, `status` reports the unfinished restart. For a database that is
-/// guarded already, it repeats the checks, and exits with 1 if one fails.
+/// If the command is interrupted, run it again. For a database that is guarded already, it repeats the checks, and exits with 1 if one fails.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   guardian guard -n shop postgres
@@ -45,9 +46,15 @@ pub(super) struct Args {
     /// Do not ask
     #[arg(short, long)]
     yes: bool,
-    /// Restart the pods even if that empties the database, as for a cache
+    /// Also restart the pods, so that they get the hooks `init` and `preStop` now. Policies of your own need this
+    #[arg(long)]
+    restart: bool,
+    /// With --restart: go on even if that may empty the database, as for a cache
     #[arg(long)]
     accept_data_loss: bool,
+    /// With --restart: go on even if a pod may not come back, or if that cannot be tested
+    #[arg(long)]
+    accept_outage: bool,
     /// Let each volume grow by a quarter whenever it is 80 % full, up to this size, such as 100Gi. A volume cannot shrink again
     #[arg(long, value_name = "SIZE", value_parser = volume_size)]
     grow_to: Option<u64>,
@@ -101,7 +108,8 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
         if args.output.is_some() {
             return print_files(&plan, args.without_namespace).await;
         }
-        let options = Options { is_dry_run: args.dry_run, accepts_data_loss: args.accept_data_loss };
+        let accepted = Accepted { outage: args.accept_outage, data_loss: args.accept_data_loss };
+        let options = Options { is_dry_run: args.dry_run, restarts: args.restart, accepted };
         if plan.carry_out(options, args).await? == Outcome::Guarded {
             let set = &plan.named;
             anstream::println!("StatefulSet {0} is guarded. Next: guardian status -n {1} {0}", set.name(), set.namespace);
@@ -136,47 +144,53 @@ async fn print_files(Plan { named: set, members, backups, .. }: &Plan, without_n
         Some([]) => say!("Note: the cluster already has a schedule of backups, so it is left out"),
         manifests => print_manifests(manifests.unwrap_or_default())?,
     }
-    say!("After these are applied, restart the pods with: guardian guard -n {} {}", set.namespace, set.name());
+    match members.iter().find_map(Member::obstacle_in_place) {
+        Some(why) => say!(
+            "After these are applied, the pods have to restart, because {why}: guardian guard -n {name} {} --restart",
+            set.name()
+        ),
+        None => say!("When these are applied, the running pods are guarded without a restart."),
+    }
     Ok(())
 }
 
 impl Dialog for Args {
-    fn show_checks_before_restart(&self, members: &[Member]) -> io::Result<()> {
+    fn show_checks_before_change(&self, members: &[Member]) -> io::Result<()> {
         let mut out = stdout::styled();
         let all = members.iter().flat_map(|member| &member.checks);
         let mut notable = all.filter(|check| check.state != State::Ok || check.name == "role");
         notable.try_for_each(|check| checks::write(&mut out, check))
     }
 
-    fn show_checks_without_restart(&self, members: &[Member]) -> io::Result<()> {
+    fn show_failed_checks(&self, members: &[Member]) -> io::Result<()> {
         if members.iter().flat_map(Member::failures).next().is_none() {
             return writeln!(stdout::styled(), "No check has failed.");
         }
         show_failures(members)
     }
 
-    fn warn_of_checks_after_restart(&self, members: &[Member], why: &Failure) -> io::Result<()> {
-        show_failures(members)?;
-        let commands: Vec<String> =
-            members.iter().map(|Member { set, .. }| format!("guardian check -n {} {}", set.namespace, set.name())).collect();
-        say!("Warning: the checks have not passed since the restart ({why}). Repeat them with: {}", commands.join("; "));
-        Ok(())
-    }
-
-    fn show_plan_with_restart(&self, plan: &Plan, advice_for_git: Option<&str>) {
-        plan::show_with_restart(plan, advice_for_git);
+    fn show_plan(&self, plan: &Plan, advice_for_git: Option<&str>) {
+        plan::show(plan, advice_for_git, self.restart);
         if !self.dry_run {
             anstream::println!();
         }
     }
 
-    fn show_plan_without_restart(&self, backups: &Backups) {
-        plan::show_without_restart(backups);
+    fn show_plan_of_backups(&self, backups: &Backups) {
+        plan::show_only_backups(backups);
     }
 
-    fn confirm_restart(&self, plan: &Plan) -> Result<(), Failure> {
+    fn confirm(&self, plan: &Plan) -> Result<(), Failure> {
         if self.yes {
             return Ok(());
+        }
+        if !self.restart {
+            return confirm(
+                &plan.named.cluster,
+                "this puts a policy in force",
+                &[],
+                "The guardian runs its commands in the pods. No pod restarts.",
+            );
         }
         let is_risky = plan.members.iter().any(Member::relies_on_readiness);
         let what = if is_risky { "The pods restart, and their cluster may lose its quorum." } else { "The pods restart." };

@@ -8,6 +8,7 @@ use super::output::confirm::confirm;
 use crate::ops::replace::{Member, Plan};
 use crate::plumbing::connection::Connection;
 use crate::plumbing::failure::Failure;
+use crate::plumbing::trial;
 
 /// Give one member new volumes, so that it copies the data again
 #[derive(Debug, clap::Subcommand)]
@@ -36,6 +37,9 @@ pub(super) struct Args {
     /// Do not ask for confirmation
     #[arg(long)]
     yes: bool,
+    /// Go on even if the image of the pod has moved to another version, or cannot be pulled
+    #[arg(long)]
+    accept_outage: bool,
     /// Do not wait for the new pod
     #[arg(long)]
     no_wait: bool,
@@ -77,6 +81,10 @@ impl Args {
                 &[],
                 "Data that only this member has will be lost.",
             )?;
+        }
+        if !self.accept_outage {
+            trial::require_images(&member.set, std::slice::from_ref(&self.pod), &mut |progress| anstream::println!("{progress}"))
+                .await?;
         }
         member.replace(plan, |object| anstream::println!("deleted {object}")).await
     }

@@ -1,5 +1,6 @@
 //! `guardian unguard`: from a guarded database to one that serves without the guardian.
 
+use guardian_core::in_place;
 use guardian_core::policy::Policy;
 use guardian_objects::names;
 
@@ -30,7 +31,7 @@ pub(super) struct Args {
     /// Do not ask
     #[arg(short, long)]
     yes: bool,
-    /// Go on even if writes depend on the guardian, a volume is full, a dump runs, or a pod does not catch up
+    /// Go on even if a pod may not come back, writes depend on the guardian, a volume is full, a dump runs, or a pod does not catch up
     #[arg(long)]
     accept_outage: bool,
     /// Restart the pods even if that empties the database, as for a cache
@@ -56,9 +57,10 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
             return Ok(());
         }
         anstream::println!();
-        let changes_much = plan.members.iter().any(|member| !member.left.is_empty() || member.has_backups());
-        if changes_much && !args.yes {
-            confirm(&cluster, "this restarts the pods and ends their backups", &[], "The database leaves the guardian.")?;
+        let restarts = plan.members.iter().any(|member| !member.left.is_empty());
+        if (restarts || plan.members.iter().any(Member::has_backups)) && !args.yes {
+            let danger = if restarts { "this restarts the pods and ends their backups" } else { "this ends the backups" };
+            confirm(&cluster, danger, &[], "The database leaves the guardian.")?;
         }
         let remains = plan.carry_out(accepted, |progress| anstream::println!("{progress}")).await?;
         anstream::println!("StatefulSet {} is not guarded any more. This remains:", args.target.set);
@@ -84,6 +86,9 @@ fn show_plan(member: &Member) {
     anstream::println!("  - Exclude {name} from all policies, with the annotation `{}: \"false\"`.", names::INJECT);
     if member.reserve().is_some() {
         anstream::println!("  - Remove its reserve for a full volume.");
+    }
+    if member.left.is_empty() && in_place::is_marked(&member.set.object) {
+        anstream::println!("  - Remove the guardian's runner and labels from its pods. No pod restarts.");
     }
     if !member.left.is_empty() {
         anstream::println!("  - Remove the guardian's part, and restart these pods one at a time: {}.", member.left.join(", "));

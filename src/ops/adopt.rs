@@ -8,9 +8,8 @@ use kube::ResourceExt as _;
 use kube::api::ListParams;
 
 use crate::plumbing::cluster::call;
-use crate::plumbing::emptied::container;
-use crate::plumbing::exec::{self, Direct};
 use crate::plumbing::failure::Failure;
+use crate::plumbing::script::Script;
 use crate::plumbing::set::Set;
 
 const ADOPT: &str = "adopt";
@@ -46,11 +45,10 @@ pub(crate) async fn prepare(set: &Set) -> Result<(), Failure> {
     // A user may decide about the volumes before a policy is stored.
     let Ok(policy) = set.policy(&view).await else { return Ok(()) };
     let Some(task) = policy.tasks.get(ADOPT).map(|task| &task.hook) else { return Ok(()) };
-    let container = container(set, &policy, task.container.as_ref());
-    let command = Direct { name: ADOPT, program: &task.program, container, env: &task.env, timeout: task.timeout };
+    let script = Script::hook(&policy, ADOPT, task);
     for pod in set.view().await?.pods.values().filter(|pod| pod.is_ready()) {
         let failed = |error| format!("nothing was adopted, because the task {ADOPT} has failed in pod {}: {error}", pod.name());
-        command.run(set, pod.name(), exec::tools(pod)).await.map_err(failed)?;
+        set.run(&script, pod.name()).await.map_err(failed)?;
     }
     Ok(())
 }

@@ -7,6 +7,7 @@ pub(crate) mod unpin;
 use std::time::Duration;
 
 use guardian_cluster::managers;
+use guardian_core::in_place;
 use guardian_core::policy::Policy;
 use guardian_core::request::first_restart;
 use guardian_core::request::leaving::{self, Dependence};
@@ -22,6 +23,7 @@ use super::check;
 use crate::plumbing::cluster::{Cluster, call};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::namespace::{CONTROLLER, label};
+use crate::plumbing::removal;
 use crate::plumbing::set::Set;
 use crate::plumbing::wait::Wait;
 
@@ -111,6 +113,13 @@ pub(crate) async fn disable(cluster: &Cluster, namespace: &str, dry_run: bool) -
     call(format!("delete the guardian's PodDisruptionBudgets in {namespace}"), budgets.delete_collection(&delete, &ours)).await?;
     let restored = restore_selectors(cluster, namespace, &cluster.services(namespace).await?, dry_run).await;
     free_update(cluster, namespace, dry_run).await?;
+    if !dry_run {
+        // A user who may not read the StatefulSets can still disable the namespace.
+        for object in cluster.sets(namespace).await.unwrap_or_default().into_iter().filter(in_place::is_marked) {
+            removal::release_pods(&Set { cluster: cluster.clone(), namespace: namespace.to_owned(), object, is_dry_run: false })
+                .await?;
+        }
+    }
     restored
 }
 

@@ -1,4 +1,4 @@
-//! Takes a running database from unguarded to guarded: its policies, the namespace, and the first restart.
+//! Takes a running database from unguarded to guarded: its policies, the namespace, and on request a restart.
 
 mod backups;
 mod checks;
@@ -6,7 +6,9 @@ mod crashed;
 mod manifests;
 mod member;
 mod policies;
+mod progress;
 mod restart;
+mod running_pods;
 mod trial;
 
 use std::io;
@@ -17,13 +19,14 @@ use guardian_objects::quantity::counted;
 pub(crate) use manifests::{binding_manifest, namespace_manifest};
 pub(crate) use member::Member;
 pub(crate) use policies::largest_volume;
-pub(crate) use restart::{has_begun, is_needed};
+pub(crate) use progress::is_needed;
 
 use super::backup::schedule::Schedule;
 use crate::plumbing::cluster::Cluster;
 use crate::plumbing::failure::Failure;
+use crate::plumbing::leaving::Accepted;
 use crate::plumbing::set::Set;
-use crate::plumbing::{approve, leaving, namespace};
+use crate::plumbing::{approve, emptied, leaving, namespace, trial as images};
 
 /// What it takes to guard one database.
 pub(crate) struct Plan {
@@ -38,8 +41,10 @@ pub(crate) struct Plan {
 #[derive(Clone, Copy)]
 pub(crate) struct Options {
     pub(crate) is_dry_run: bool,
-    /// Whether the pods may restart even if that empties the database.
-    pub(crate) accepts_data_loss: bool,
+    /// Whether the pods restart, so that they get the guardian's part from their template.
+    pub(crate) restarts: bool,
+    /// What the user accepts of that restart.
+    pub(crate) accepted: Accepted,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -51,13 +56,12 @@ pub(crate) enum Outcome {
 
 /// What the user is told and asked on the way.
 pub(crate) trait Dialog {
-    fn show_checks_before_restart(&self, members: &[Member]) -> io::Result<()>;
-    fn show_checks_without_restart(&self, members: &[Member]) -> io::Result<()>;
-    fn warn_of_checks_after_restart(&self, members: &[Member], why: &Failure) -> io::Result<()>;
-    fn show_plan_with_restart(&self, plan: &Plan, advice_for_git: Option<&str>);
-    fn show_plan_without_restart(&self, backups: &Backups);
+    fn show_checks_before_change(&self, members: &[Member]) -> io::Result<()>;
+    fn show_failed_checks(&self, members: &[Member]) -> io::Result<()>;
+    fn show_plan(&self, plan: &Plan, advice_for_git: Option<&str>);
+    fn show_plan_of_backups(&self, backups: &Backups);
     /// Fails unless the user agrees.
-    fn confirm_restart(&self, plan: &Plan) -> Result<(), Failure>;
+    fn confirm(&self, plan: &Plan) -> Result<(), Failure>;
     fn report(&self, progress: &str);
 }
 
@@ -89,29 +93,61 @@ impl Plan {
         if let Some(backups) = &self.backups {
             backups.require_secret().await?;
         }
-        if let Some(crashed) = Crashed::find(&mut self.members).await? {
+        let lacks_something = |member: &Member| {
+            member.manifest.is_some() || if options.restarts { is_needed(&member.set) } else { member.is_unguarded() }
+        };
+        if !options.restarts {
+            self.require_no_restart()?;
+        }
+        if !options.restarts && !self.members.iter().any(lacks_something) {
+            self.complete(options, dialog).await
+        } else if let Some(crashed) = Crashed::find(&mut self.members).await? {
             self.guard_crashed(&crashed, options, dialog).await
-        } else if self.members.iter().any(|member| member.manifest.is_some() || is_needed(&member.set)) {
-            self.guard_with_restart(options, dialog).await
+        } else if self.members.iter().any(lacks_something) {
+            self.guard_running(options, dialog).await
         } else {
-            self.complete_without_restart(options, dialog).await
+            self.complete(options, dialog).await
         }
     }
 
+    /// Fails if only a restart can guard the database, or if one has not ended.
+    fn require_no_restart(&self) -> Result<(), Failure> {
+        for member in &self.members {
+            let name = member.set.name();
+            if progress::has_begun(&member.set) {
+                return Err(format!("a restart of the pods of {name} has not ended. To continue it, add --restart").into());
+            }
+            if member.is_unguarded()
+                && let Some(why) = member.obstacle_in_place()
+            {
+                return Err(format!(
+                    "the running pods of {name} cannot be guarded, because {why}.\nNothing was changed. To guard them with a restart, one at a \
+                     time, add --restart"
+                )
+                .into());
+            }
+        }
+        Ok(())
+    }
+
     async fn guard_crashed(&self, crashed: &Crashed, options: Options, dialog: &impl Dialog) -> Result<Outcome, Failure> {
-        if !options.accepts_data_loss {
+        if options.restarts && !options.accepted.data_loss {
             checks::require_lasting_data(&self.named, &self.members).await?;
             crashed.require_no_running_replica()?;
         }
         let mut report = |progress: &str| dialog.report(progress);
-        report(&crashed.plan());
+        report(&crashed.plan(options.restarts));
         if options.is_dry_run {
             return Ok(Outcome::Planned);
         }
         require_installation(&self.named.cluster).await?;
-        dialog.confirm_restart(self)?;
+        dialog.confirm(self)?;
         self.put_policies_in_force(report).await?;
-        crashed::replace_pods(&self.members, &mut report).await?;
+        if options.restarts {
+            crashed::replace_pods(&self.members, &mut report).await?;
+        } else {
+            self.guard_in_place(&mut report).await?;
+        }
         report(&crashed.advice(&self.named.namespace));
         if self.backups.is_some() {
             report("No backups are scheduled yet. Repeat this command when the database runs.");
@@ -119,30 +155,32 @@ impl Plan {
         Ok(Outcome::Guarded)
     }
 
-    async fn guard_with_restart(&mut self, options: Options, dialog: &impl Dialog) -> Result<Outcome, Failure> {
-        checks::before_restart(&self.named, &mut self.members).await?;
+    async fn guard_running(&mut self, options: Options, dialog: &impl Dialog) -> Result<Outcome, Failure> {
+        checks::before_change(&self.named, &mut self.members, options.restarts).await?;
         self.members.sort_by_key(Member::restart_rank);
-        dialog.show_checks_before_restart(&self.members)?;
-        checks::require_passed(&self.members, options.accepts_data_loss)?;
-
+        dialog.show_checks_before_change(&self.members)?;
+        if options.restarts {
+            emptied::refuse(self.members.iter().map(|member| &member.outlook), options.accepted)?;
+        }
+        checks::require_passed(&self.members)?;
         let advice_for_git = namespace::advice_for_git(&self.named.cluster, &self.named.namespace).await;
         checks::estimate_pauses(&mut self.members).await;
         for member in &mut self.members {
             member.lacks_quota_for_trial = trial::lacks_quota(&member.set).await;
         }
-        dialog.show_plan_with_restart(self, advice_for_git.as_deref());
+        dialog.show_plan(self, advice_for_git.as_deref());
         if options.is_dry_run {
             return Ok(Outcome::Planned);
         }
-        require_installation(&self.named.cluster).await?;
-        dialog.confirm_restart(self)?;
 
+        require_installation(&self.named.cluster).await?;
+        dialog.confirm(self)?;
         let mut report = |progress: &str| dialog.report(progress);
-        self.put_policies_in_force(report).await?;
-        restart::database(&self.members, &mut report).await?;
-        // A failed check is only a warning here, because the pods are guarded, and a replica may need longer to copy its data.
-        if let Err(why) = checks::after_restart(&mut self.members, report).await {
-            dialog.warn_of_checks_after_restart(&self.members, &why)?;
+        if options.restarts {
+            self.restart(options.accepted, dialog).await?;
+        } else {
+            self.put_policies_in_force(report).await?;
+            self.guard_in_place(&mut report).await?;
         }
         if let Some(backups) = &self.backups {
             backups.carry_out(report).await?;
@@ -150,19 +188,46 @@ impl Plan {
         Ok(Outcome::Guarded)
     }
 
+    async fn guard_in_place(&self, report: &mut impl FnMut(&str)) -> Result<(), Failure> {
+        // The next rollout pulls the guardian's image.
+        restart::require_runnable(&self.members, true, report).await?;
+        for member in &self.members {
+            running_pods::until_guarded(member, report).await?;
+        }
+        Ok(())
+    }
+
+    async fn restart(&mut self, accepted: Accepted, dialog: &impl Dialog) -> Result<(), Failure> {
+        let mut report = |progress: &str| dialog.report(progress);
+        if !accepted.outage {
+            for member in &self.members {
+                images::require_images(&member.set, &member.left, &mut report).await?;
+            }
+        }
+        self.put_policies_in_force(report).await?;
+        restart::database(&self.members, accepted.outage, &mut report).await?;
+        let Err(why) = checks::after_restart(&mut self.members, report).await else { return Ok(()) };
+        dialog.show_failed_checks(&self.members)?;
+        let check = format!("guardian check -n {} {}", self.named.namespace, self.named.name());
+        Err(format!(
+            "the pods are guarded, but the database has not worked since their restart: {why}. `{check}` repeats the checks"
+        )
+        .into())
+    }
+
     /// A database that is guarded already gets its backups, and is checked again.
-    async fn complete_without_restart(&mut self, options: Options, dialog: &impl Dialog) -> Result<Outcome, Failure> {
+    async fn complete(&mut self, options: Options, dialog: &impl Dialog) -> Result<Outcome, Failure> {
         for member in self.members.iter().filter(|_| !options.is_dry_run) {
             leaving::release(&member.set).await;
         }
         if let Some(backups) = &self.backups {
-            dialog.show_plan_without_restart(backups);
+            dialog.show_plan_of_backups(backups);
             if !options.is_dry_run {
                 backups.carry_out(|progress| dialog.report(progress)).await?;
             }
         }
         checks::without_restart(&self.named, &mut self.members).await?;
-        dialog.show_checks_without_restart(&self.members)?;
+        dialog.show_failed_checks(&self.members)?;
         let failed = self.members.iter().flat_map(Member::failures).count();
         if failed > 0 {
             return Err(format!("the pods are guarded, but {} failed", counted(failed, "check")).into());
@@ -183,6 +248,8 @@ impl Plan {
             if let Some(manifest) = &member.manifest {
                 policies::store(member, manifest).await?;
                 report(&format!("policy {} is stored", member.policy.name));
+            } else if is_needed(&member.set) && member.obstacle_in_place().is_none() {
+                policies::renew_approval(member).await?;
             }
         }
         Ok(())

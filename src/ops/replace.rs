@@ -88,7 +88,7 @@ impl Member {
             .ok_or_else(|| Failure::usage(format!("StatefulSet {name} has no pod {pod}: `guardian status` lists its pods")))?;
         let stored = set.cluster.read::<objects::Pod>(&set.namespace, pod).await?;
         if stored.is_some_and(|stored| stored.label(names::GUARDED).is_none()) {
-            return Err(format!("pod {pod} is not guarded, so its role is unknown: restart it first").into());
+            return Err(format!("pod {pod} is not guarded, so its role is unknown: `guardian status` says why").into());
         }
         let others = other_members(&set).await?;
         Ok(Self { set, policy, name: pod.to_owned(), observed, ordinal, others })

@@ -1,4 +1,4 @@
-//! Gives one database back: it ends what needs a running guardian, removes the guardian's part, and restarts the pods.
+//! Gives one database back: it ends what needs a running guardian, removes the guardian's part, and restarts the pods that have it.
 //!
 //! Each step follows from what the cluster has, so the command can be interrupted and repeated. None needs the controller or the policy.
 
@@ -23,7 +23,7 @@ use crate::plumbing::emptied;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::leaving::Accepted;
 use crate::plumbing::set::Set;
-use crate::plumbing::{leaving as claim, removal};
+use crate::plumbing::{leaving as claim, removal, trial};
 
 /// What it takes to give one database back.
 pub(crate) struct Plan {
@@ -70,7 +70,7 @@ impl Plan {
                 return Err(format!("{obstacle}. Nothing was changed").into());
             }
         }
-        emptied::refuse(self.members.iter().map(|member| &member.outlook), accepted.data_loss)?;
+        emptied::refuse(self.members.iter().map(|member| &member.outlook), accepted)?;
         if accepted.outage {
             return Ok(());
         }
@@ -85,7 +85,12 @@ impl Plan {
     }
 
     /// Does what is left to do, and returns what remains of the guardian, in sentences.
-    pub(crate) async fn carry_out(&self, accepted: Accepted, report: impl FnMut(&str)) -> Result<Vec<String>, Failure> {
+    pub(crate) async fn carry_out(&self, accepted: Accepted, mut report: impl FnMut(&str)) -> Result<Vec<String>, Failure> {
+        if !accepted.outage {
+            for member in &self.members {
+                trial::require_images(&member.set, &member.left, &mut report).await?;
+            }
+        }
         let sets = Vec::from_iter(self.members.iter().map(|member| member.set.clone()));
         claim::around(&sets, accepted, Box::pin(self.leave(accepted, report))).await
     }
@@ -112,6 +117,7 @@ impl Plan {
                 reserve.try_to_remove().await;
             }
             removal::keep_roles(&member.set, &services, accepted.outage).await?;
+            removal::release_pods(&member.set).await?;
             restart::pods(member, accepted.outage, &mut report).await?;
             delete_budgets(&member.set).await?;
         }

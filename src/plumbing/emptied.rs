@@ -1,27 +1,24 @@
 //! Asks the pods of a StatefulSet whether a restart would empty its database. `guardian_core::request::emptied` decides.
 
-use std::time::Duration;
-
 use futures::future::{join_all, try_join_all};
-use guardian_core::ledger::Server;
 use guardian_core::lifecycle::Inspected;
 use guardian_core::policy::Policy;
 use guardian_core::request::emptied::{self, Question, Subject};
 use guardian_objects::{Container, Object, Pod, names};
 
-use super::exec::{self, Direct};
 use super::failure::Failure;
+use super::leaving::Accepted;
 use super::messages::printable;
+use super::script::Script;
 use super::set::Set;
-
-/// The time for the connection of an exec, in addition to that of its command.
-const CONNECTING: Duration = Duration::from_secs(10);
 
 /// What a restart would do to one StatefulSet.
 #[derive(Default)]
 pub(crate) struct Outlook {
     /// What it would lose, in sentences.
     pub(crate) loss: Option<String>,
+    /// Why the database would not come back although its data stays, in sentences.
+    pub(crate) outage: Option<String>,
     /// Whether the errors of the policy's `preflight` say only that pods keep no data, so that `loss` has the last word on them.
     pub(crate) explains_errors: bool,
 }
@@ -44,21 +41,23 @@ pub(crate) async fn outlook(
     let basic = subject.basic_policy();
     let with_inspect = policy.into_iter().chain(&basic).find(|it| it.inspect.is_some());
     let mut pods = try_join_all(found.iter().map(async |(restarts, pod)| {
-        let (preflight, server) = tokio::try_join!(preflight(set, question.as_ref(), pod), server(set, with_inspect, pod))?;
+        let (preflight, inspect) = tokio::try_join!(preflight(set, question.as_ref(), pod), inspect(set, with_inspect, pod))?;
         let spec = pod.spec().clone();
         Ok::<_, Failure>(emptied::Pod {
             name: pod.name().to_owned(),
             restarts: *restarts,
             is_primary: None,
+            is_ready: pod.is_ready(),
             preflight,
             spec,
-            server,
+            server: Inspected::parse(&inspect).map(|answer| answer.server),
+            inspect,
         })
     }))
     .await?;
     let forgets = pods.iter().any(|pod| pod.forgets().is_some());
     let with_role = policy.into_iter().chain(question.as_ref().map(|question| &question.policy)).find(|it| it.role.is_some());
-    let may_lose = forgets || subject.forgets().is_some() || pods.iter().any(|pod| subject.misses_data_of(pod).is_some());
+    let may_lose = pods.iter().any(|pod| subject.cause_of_loss(pod).is_some());
     if may_lose && let Some(policy) = with_role {
         let roles = join_all(found.iter().map(|(_, pod)| is_primary(set, policy, pod))).await;
         pods.iter_mut().zip(roles).for_each(|(pod, is_primary)| pod.is_primary = is_primary);
@@ -66,29 +65,34 @@ pub(crate) async fn outlook(
     let is_explained = |pod: &emptied::Pod| pod.preflight.is_some() && !pod.has_other_error();
     Ok(Outlook {
         loss: subject.loss(&pods).map(|loss| printable(&loss)),
+        outage: emptied::outage(&pods).map(|outage| printable(&outage)),
         explains_errors: forgets && question.is_some_and(|question| question.is_own) && pods.iter().all(is_explained),
     })
 }
 
-/// Fails if there is a loss that the user has not accepted.
-pub(crate) fn refuse<'o>(outlooks: impl IntoIterator<Item = &'o Outlook>, is_accepted: bool) -> Result<(), Failure> {
-    let losses: Vec<&str> = outlooks.into_iter().filter_map(|outlook| outlook.loss.as_deref()).collect();
-    if losses.is_empty() || is_accepted {
-        return Ok(());
+/// Fails if there is a loss or an outage that the user has not accepted.
+pub(crate) fn refuse<'o>(outlooks: impl IntoIterator<Item = &'o Outlook>, accepted: Accepted) -> Result<(), Failure> {
+    let outlooks = Vec::from_iter(outlooks);
+    let losses: Vec<&str> = outlooks.iter().filter_map(|outlook| outlook.loss.as_deref()).collect();
+    if !losses.is_empty() && !accepted.data_loss {
+        return Err(format!(
+            "{}\nNothing was changed. Back up the data first, because a change of the template also restarts the pods. If the data may be \
+             lost, as that of a cache, add --accept-data-loss",
+            losses.join("\nAlso, ")
+        )
+        .into());
     }
-    Err(format!(
-        "{}\nNothing was changed. Back up the data first, because a change of the template also restarts the pods. If the data may be \
-         lost, as that of a cache, add --accept-data-loss",
-        losses.join("\nAlso, ")
-    )
-    .into())
+    match outlooks.iter().find_map(|outlook| outlook.outage.as_ref()) {
+        Some(outage) if !accepted.outage => {
+            Err(format!("{outage}\nNothing was changed. To restart anyway, add --accept-outage").into())
+        }
+        _ => Ok(()),
+    }
 }
 
 async fn preflight(set: &Set, question: Option<&Question>, pod: &Pod) -> Result<Option<String>, Failure> {
     let Some(Question { policy, preflight, .. }) = question else { return Ok(None) };
-    let container = container(set, policy, preflight.container.as_ref());
-    let task =
-        Direct { name: "preflight", program: &preflight.program, container, env: &preflight.env, timeout: preflight.timeout };
+    let task = Script::hook(policy, "preflight", preflight);
     let why = if is_running(pod) {
         match super::preflight::run(set, pod, policy, &task).await {
             Ok(output) => return Ok(Some(output)),
@@ -98,22 +102,19 @@ async fn preflight(set: &Set, question: Option<&Question>, pod: &Pod) -> Result<
     } else {
         "it is not running".to_owned()
     };
-    say!("Warning: only the manifests show whether {} keeps its data in a restart: {why}", pod.name());
+    say!("Note: only the manifests show whether {} keeps its data in a restart: {why}", pod.name());
     Ok(None)
 }
 
-/// A pod that cannot be asked has already had its warning from `preflight`.
-async fn server(set: &Set, policy: Option<&Policy>, pod: &Pod) -> Result<Option<Server>, Failure> {
-    let Some(policy @ Policy { inspect: Some(inspect), .. }) = policy else { return Ok(None) };
+/// What the command `inspect` prints. A pod that cannot be asked has already had its warning from `preflight`.
+async fn inspect(set: &Set, policy: Option<&Policy>, pod: &Pod) -> Result<String, Failure> {
+    let Some(policy @ Policy { inspect: Some(inspect), .. }) = policy else { return Ok(String::new()) };
     if !is_running(pod) {
-        return Ok(None);
+        return Ok(String::new());
     }
-    let program = &inspect.probe.program;
-    let container = container(set, policy, inspect.probe.container.as_ref());
-    let command = Direct { name: "inspect", program, container, env: &inspect.env, timeout: inspect.probe.timeout + CONNECTING };
-    match command.run(set, pod.name(), exec::tools(pod)).await {
+    match set.run(&Script::poll(policy, "inspect", inspect), pod.name()).await {
         Err(error) if error.is_unknown => Err(unanswered(pod)),
-        output => Ok(Inspected::parse(&output.unwrap_or_default()).map(|answer| answer.server)),
+        output => Ok(output.unwrap_or_default()),
     }
 }
 
@@ -127,12 +128,7 @@ pub(crate) async fn is_primary(set: &Set, policy: &Policy, pod: &Pod) -> Option<
     if !is_running(pod) {
         return None;
     }
-    let role = policy.role.as_ref()?;
-    let program = &role.probe.program;
-    let container = container(set, policy, role.probe.container.as_ref());
-    let command = Direct { name: "role", program, container, env: &role.env, timeout: role.probe.timeout + CONNECTING };
-    let output = command.run(set, pod.name(), exec::tools(pod)).await.ok()?;
-    Some(policy.is_primary(output.split_whitespace().next()?))
+    Some(policy.is_primary(&set.role_of(policy, pod.name()).await?))
 }
 
 pub(crate) fn container<'a>(set: &'a Set, policy: &'a Policy, own: Option<&'a String>) -> &'a str {

@@ -1,6 +1,5 @@
-//! Runs a command of the policy without the runner, with the caller's permissions. `check`, `drill` and `migrate` do that, because
-//! their pods need not be guarded. Nothing is recorded in the ledger. A result counts only with the command's
-//! [end mark](guardian_cluster::exec::marked).
+//! The transport that runs a command without the runner, with the caller's permissions. [`script`](super::script) builds its commands.
+//! A result counts only with the command's [end mark](guardian_cluster::exec::marked).
 
 mod result;
 mod shell;
@@ -13,7 +12,7 @@ use guardian_cluster::exec::Usage;
 use guardian_cluster::exec::mark::Stdin;
 use guardian_cluster::exec::marked::{Command, End, Marked};
 use guardian_core::authoring::Source;
-use guardian_core::persistence;
+use guardian_core::in_place;
 use guardian_core::policy::Program;
 use guardian_objects::{Pod, names};
 pub(crate) use result::{Captured, ExecError, Obstacle, WARNING, has_unknown_outcome};
@@ -31,15 +30,19 @@ const MOST_OUTPUT: u64 = 256 << 20;
 /// How long a test of the syntax may take.
 const SYNTAX_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A command for the pods of a StatefulSet.
-pub(crate) struct Direct<'a> {
+/// A command with everything that it needs in one pod.
+pub(super) struct Direct<'a> {
     /// Its name in the policy, such as `role`.
-    pub(crate) name: &'a str,
-    pub(crate) program: &'a Program,
-    pub(crate) container: &'a str,
-    /// Its own variables.
-    pub(crate) env: &'a BTreeMap<String, String>,
-    pub(crate) timeout: Duration,
+    pub(super) name: &'a str,
+    pub(super) program: &'a Program,
+    pub(super) container: &'a str,
+    /// All its variables.
+    pub(super) env: BTreeMap<String, String>,
+    /// Whether it has variables besides those of the guardian.
+    pub(super) has_own_env: bool,
+    /// The directory of a shell that was copied into the pod.
+    pub(super) tools: Option<&'a str>,
+    pub(super) timeout: Duration,
 }
 
 /// Tests whether a container has the interpreter of a script, and whether a shell can parse it. Returns the shell's complaint.
@@ -69,22 +72,11 @@ pub(crate) fn tools(pod: &Pod) -> Option<&'static str> {
     has_shell.then_some(names::SHELL_PATH)
 }
 
-/// Reads a pod, and returns the directory of its programs from `inject.shell`. If the pod cannot be read, the exec reports why.
-pub(crate) async fn tools_of(set: &Set, pod: &str) -> Option<&'static str> {
-    tools(&set.cluster.read::<Pod>(&set.namespace, pod).await.ok()??)
-}
-
 impl Direct<'_> {
-    /// Runs the command in a pod, and returns its standard output. `tools` is the directory of a shell that was copied into the pod.
-    pub(crate) async fn run(&self, set: &Set, pod: &str, tools: Option<&str>) -> Result<String, ExecError> {
-        self.capture(set, pod, tools).await?.success()
-    }
-
-    /// Like [`run`](Self::run), but an exit code other than 0 is no error.
-    pub(crate) async fn capture(&self, set: &Set, pod: &str, tools: Option<&str>) -> Result<Captured, ExecError> {
-        let tools = tools.map(|directory| format!("{directory}/")).unwrap_or_default();
-        let (words, script) = self.words(&tools, Input::None)?;
-        let launcher = &self.launcher(set, pod, &tools);
+    /// Runs the command. An exit code other than 0 is no error.
+    pub(super) async fn capture(&self, set: &Set, pod: &str) -> Result<Captured, ExecError> {
+        let (words, script) = self.words(Input::None)?;
+        let launcher = &self.launcher();
         let stdin = if script.is_empty() { Stdin::Empty } else { Stdin::KeptOpen };
         self.in_time(async {
             match named_shell(&words) {
@@ -100,7 +92,7 @@ impl Direct<'_> {
         let lacks_program =
             |ended: &Result<Captured, ExecError>| ended.as_ref().is_err_and(|error| error.obstacle == Some(Obstacle::NoShell));
         // A command without variables of its own also runs without `env`.
-        let can_omit_env = self.env.keys().all(|name| name == persistence::VARIABLE);
+        let can_omit_env = !self.has_own_env;
         let launchers = if can_omit_env { vec![launcher, &[]] } else { vec![launcher] };
         for launcher in &launchers {
             for shell in self.shells(set) {
@@ -110,7 +102,7 @@ impl Direct<'_> {
                 }
             }
         }
-        if let Some(ended) = without_shell::through_runner(self, set, pod, self.variables(set, pod)).await {
+        if let Some(ended) = without_shell::through_runner(self, set, pod).await {
             return ended;
         }
         for launcher in launchers {
@@ -135,13 +127,12 @@ impl Direct<'_> {
     /// The shells that can run a plain command. dash drops variables such as `node.name`, and bash passes them on.
     fn shells(&self, set: &Set) -> &'static [&'static str] {
         let container = set.object.pod_spec().container(self.container);
-        let has_such_name = container.env().iter().any(|variable| variable.name().contains(['.', '-']));
-        if has_such_name { &["bash", "sh"] } else { &["sh"] }
+        if in_place::shell_for(container) == "bash" { &["bash", "sh"] } else { &["sh"] }
     }
 
     /// Runs the command with an input and an output of any size, and returns its warnings. Dropping the future ends the command
     /// when it next reads or writes.
-    pub(crate) async fn stream(
+    pub(super) async fn stream(
         &self,
         set: &Set,
         pod: &str,
@@ -150,8 +141,8 @@ impl Direct<'_> {
     ) -> Result<Vec<String>, ExecError> {
         let (kind, stdin) =
             if input.is_some() { (Input::Data, Stdin::ClosedByCaller) } else { (Input::Watched, Stdin::KeptOpen) };
-        let (words, script) = self.words("", kind)?;
-        let launcher = &self.launcher(set, pod, "");
+        let (words, script) = self.words(kind)?;
+        let launcher = &self.launcher();
         let command = Command { launcher, shell: named_shell(&words).unwrap_or("sh"), words: &words, stdin };
         self.in_time(async {
             let started = Marked::start(&set.cluster.client, (&set.namespace, pod, self.container), &command, Usage::BACKUP);
@@ -169,7 +160,8 @@ impl Direct<'_> {
     }
 
     /// The words of the command, and the script that it reads from standard input, if it is one.
-    fn words(&self, tools: &str, input: Input) -> Result<(Vec<String>, String), ExecError> {
+    fn words(&self, input: Input) -> Result<(Vec<String>, String), ExecError> {
+        let tools = &self.tools_prefix();
         match self.program {
             Program::Command(words) => Ok((shell::of_command(&shell::with_tools(words, tools), input), String::new())),
             Program::Script { text, .. } => shell::of_script(text, tools, input)
@@ -178,29 +170,13 @@ impl Direct<'_> {
     }
 
     /// `env` with the variables of the command.
-    fn launcher(&self, set: &Set, pod: &str, tools: &str) -> Vec<String> {
-        let assignments = self.variables(set, pod).into_iter().map(|(name, value)| format!("{name}={value}"));
-        [format!("{tools}env")].into_iter().chain(assignments).collect()
+    fn launcher(&self) -> Vec<String> {
+        let assignments = self.env.iter().map(|(name, value)| format!("{name}={value}"));
+        [format!("{}env", self.tools_prefix())].into_iter().chain(assignments).collect()
     }
 
-    fn variables(&self, set: &Set, pod: &str) -> BTreeMap<String, String> {
-        let namespace = set.namespace.as_str();
-        let service = set.object.service_name();
-        let peers = set.pod_names().filter(|peer| peer != pod).map(|peer| format!("{peer}.{service}.{namespace}.svc"));
-        let facts_of_pod = [
-            ("GUARDIAN_HOOK", self.name.to_owned()),
-            ("GUARDIAN_NAMESPACE", namespace.to_owned()),
-            ("GUARDIAN_SET", set.name().to_owned()),
-            ("GUARDIAN_POD", pod.to_owned()),
-            ("GUARDIAN_ORDINAL", pod.rsplit('-').next().unwrap_or_default().to_owned()),
-            ("GUARDIAN_SERVICE", service.to_owned()),
-            ("GUARDIAN_REPLICAS", set.object.replicas().to_string()),
-            ("GUARDIAN_FIRST_ORDINAL", set.object.first_ordinal().to_string()),
-            ("GUARDIAN_PEERS", peers.collect::<Vec<_>>().join(" ")),
-        ];
-        let mut all = self.env.clone();
-        all.extend(facts_of_pod.map(|(name, value)| (name.to_owned(), value)));
-        all
+    fn tools_prefix(&self) -> String {
+        self.tools.map(|directory| format!("{directory}/")).unwrap_or_default()
     }
 }
 

@@ -10,7 +10,8 @@
 //! | `in_force` | which policies are approved, also for a tenant |
 //! | `outage`, `alarm` | whether the controller is down, and whether its notifications arrive |
 //! | `wait` | how to wait for something |
-//! | `runner`, `exec` | a command in a pod, with the runner and without it |
+//! | `runner`, `script`, `exec` | a command in a pod: with a record in the ledger, without one, and the transport of the latter |
+//! | `trial` | whether a node can pull the images that a restart needs |
 //! | `copy`, `sandbox`, `isolation` | the facts from which the core plans a copy of a StatefulSet, its temporary namespace, and the test that it is isolated |
 //! | `new_claims` | the creation of PVCs, with a look into each |
 //! | `schedules` | the CronJobs of backups |
@@ -43,9 +44,11 @@ pub(crate) mod restart;
 pub(crate) mod runner;
 pub(crate) mod sandbox;
 pub(crate) mod schedules;
+pub(crate) mod script;
 pub(crate) mod set;
 pub(crate) mod settled;
 pub(crate) mod signals;
+pub(crate) mod trial;
 pub(crate) mod wait;
 
 use guardian_cluster::clock::Clock;

@@ -3,18 +3,22 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use guardian_cluster::in_place;
+use guardian_cluster::runner::PodExec;
 use guardian_core::policy::{Policy, Program};
 use guardian_core::request::{first_restart, leaving};
 use guardian_hook::protocol::{Facts, PROTOCOL};
 use guardian_objects::{Pod, Service, names};
+use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 use tokio::time::Instant;
 
-use super::emptied::container;
-use super::exec::{self, Direct, ExecError, Obstacle};
+use super::exec::{ExecError, Obstacle};
 use super::failure::Failure;
 use super::messages::printable;
+use super::now;
 use super::restart::{is_updated, take, unavailable};
+use super::script::Script;
 use super::set::Set;
 use super::settled::View;
 use super::wait::Found;
@@ -35,11 +39,21 @@ pub(crate) struct Removal<'a> {
     caught_up: BTreeSet<String>,
     /// When each other new pod was first seen to be behind.
     behind_since: BTreeMap<String, Instant>,
+    /// The UIDs of the old pods in which the command `stop` has run.
+    stopped: BTreeSet<String>,
 }
 
 impl<'a> Removal<'a> {
     pub(crate) const fn new(set: &'a Set, policy: Option<&'a Policy>, primaries: &'a [String]) -> Self {
-        Self { set, policy, primaries, accepts_outage: false, caught_up: BTreeSet::new(), behind_since: BTreeMap::new() }
+        Self {
+            set,
+            policy,
+            primaries,
+            accepts_outage: false,
+            caught_up: BTreeSet::new(),
+            behind_since: BTreeMap::new(),
+            stopped: BTreeSet::new(),
+        }
     }
 
     /// Takes the next step of the restart.
@@ -49,6 +63,7 @@ impl<'a> Removal<'a> {
         }
         let mut pods = BTreeMap::new();
         for (ordinal, pod) in &view.pods {
+            self.stop_server(pod).await;
             let is_updated = is_updated(view, pod);
             let mut unsettled = unavailable(pod);
             if unsettled.is_none() && is_updated {
@@ -58,7 +73,28 @@ impl<'a> Removal<'a> {
             pods.insert(*ordinal, first_restart::Pod { is_updated, is_primary, unsettled });
         }
         let down: Vec<u32> = view.pods.iter().filter(|(_, pod)| leaving::is_down(pod)).map(|(ordinal, _)| *ordinal).collect();
-        take(leaving::next(&view.set, &pods, &down), self.set, view).await
+        let step = leaving::next(&view.set, &pods, &down);
+        if let (first_restart::Step::TakeOver, Some(tool), false) = (&step, view.set.gitops(), self.accepts_outage) {
+            return Err(format!(
+                "a pod is down, so the restart needs the update strategy OnDelete for a while. {tool} could undo that, and Kubernetes would \
+                 then stop the pods that still run. Suspend its sync, and repeat this command with --accept-outage"
+            )
+            .into());
+        }
+        take(step, self.set, view).await
+    }
+
+    /// Stops a server that gets no signal, as the controller would. A `preStop` gets the first half of the grace period.
+    async fn stop_server(&mut self, pod: &Pod) {
+        let Some(policy @ Policy { stop: Some(stop), .. }) = self.policy else { return };
+        let Ok(deadline) = pod.deletion_timestamp().parse::<Timestamp>() else { return };
+        let has_handler = pod.spec().containers().iter().any(|container| container.pre_stop().is_some());
+        let half_period = SignedDuration::from_secs(pod.deletion_grace_seconds() / 2);
+        let is_due = !has_handler || deadline.duration_since(now()) <= half_period;
+        if is_due && self.stopped.insert(pod.uid().to_owned()) {
+            // The pod may be gone already.
+            drop(self.set.run(&Script::poll(policy, "stop", stop), pod.name()).await);
+        }
     }
 
     /// Why the next pod has to wait for this new one, as a clause.
@@ -87,14 +123,7 @@ impl<'a> Removal<'a> {
             return Ok(());
         };
         let Some(rejoin) = policy.hooks.rejoin.as_ref().filter(|_| view.pods.len() > 1) else { return Ok(()) };
-        let ready_peers = view.pods.values().filter(|peer| peer.is_ready() && peer.uid() != pod.uid());
-        let addresses = ready_peers.map(|peer| format!("{}.{}.{}.svc", peer.name(), set.object.service_name(), set.namespace));
-        let mut env = rejoin.env.clone();
-        env.insert("GUARDIAN_READY_PEERS".to_owned(), Vec::from_iter(addresses).join(" "));
-        env.insert("GUARDIAN_REASON".to_owned(), "Requested".to_owned());
-        let container = container(set, policy, rejoin.container.as_ref());
-        let command = Direct { name: "rejoin", program: &rejoin.program, container, env: &env, timeout: rejoin.timeout };
-        match command.run(set, pod.name(), None).await {
+        match set.run(&Script::hook(policy, "rejoin", rejoin), pod.name()).await {
             Ok(_) => Ok(()),
             Err(error) if needs_our_shell(policy, &error) => {
                 say!("Warning: only its readiness shows that {} has caught up: {}", pod.name(), printable(&error.to_string()));
@@ -110,6 +139,22 @@ fn needs_our_shell(policy: &Policy, error: &ExecError) -> bool {
     policy.inject.shell.is_some() || error.obstacle.is_some_and(|obstacle| obstacle != Obstacle::Forbidden)
 }
 
+/// Takes the runners and the labels from the pods that are guarded in place, and then the mark from their StatefulSet. No pod restarts.
+/// The controller does the same, unless it is down.
+pub(crate) async fn release_pods(set: &Set) -> Result<(), Failure> {
+    let client = &set.cluster.client;
+    let exec = PodExec::new(client.clone());
+    let view = set.view().await?;
+    for pod in view.pods.values().filter(|pod| pod.annotation(names::COPIED_RUNNERS).is_some()) {
+        let released = in_place::release(client, &exec, &set.namespace, pod.name()).await;
+        released.map_err(|why| format!("pod {} keeps the guardian's runner: {why}. Repeat this command", pod.name()))?;
+    }
+    if view.set.annotation(names::IN_PLACE).is_some() {
+        set.merge(&json!({"metadata": {"annotations": {(names::IN_PLACE): null}}})).await?;
+    }
+    Ok(())
+}
+
 /// Has the runners skip `preStop`, which would hand the primary's role to a pod that its Service does not select.
 pub(crate) async fn keep_roles(set: &Set, services: &[Service], accepts_outage: bool) -> Result<(), Failure> {
     if leaving::pinned_pods(&set.object, services).is_empty() {
@@ -122,8 +167,9 @@ pub(crate) async fn keep_roles(set: &Set, services: &[Service], accepts_outage: 
         let request = json!({"version": PROTOCOL, "podUid": pod.uid(), "probes": [], "stop": facts});
         let script = format!(r#"printf '%s\n' "$1" | {} collect"#, names::RUNNER);
         let program = &Program::Command(vec!["sh".to_owned(), "-c".to_owned(), script, "sh".to_owned(), request.to_string()]);
-        let command = Direct { name: "collect", program, container: container.name(), env: &BTreeMap::new(), timeout: STORED };
-        let Err(error) = command.run(set, pod.name(), exec::tools(pod)).await else { continue };
+        let Err(error) = set.run(&Script::tool("collect", program, Some(container.name()), STORED), pod.name()).await else {
+            continue;
+        };
         let risk = format!("{} could hand its role over when it stops: {error}", pod.name());
         if !accepts_outage {
             return Err(format!("{risk}. Repeat this command, or add --accept-outage").into());

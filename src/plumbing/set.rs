@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use guardian_cluster::guard::Guard;
+use guardian_cluster::managers;
 use guardian_cluster::set_view::SetView;
 use guardian_core::exclusion::Operation;
 use guardian_core::ledger::{Ledger, State};
@@ -144,6 +145,20 @@ impl Set {
             Err(error) if error.code() == Some(409) => Ok(None),
             changed => changed.map(Some),
         }
+    }
+
+    /// Like [`merge`](Self::merge), for a StatefulSet that was `stored` like this. The changed fields keep their managers, so that Helm and
+    /// the GitOps tools can still change and remove them.
+    pub(crate) async fn merge_as_owner(&self, stored: &StatefulSet, change: &Value) -> Result<Option<StatefulSet>, Failure> {
+        let Some(changed) = self.merge(change).await? else { return Ok(None) };
+        if self.is_dry_run {
+            return Ok(Some(changed));
+        }
+        let api = self.cluster.api_for::<StatefulSet>(&self.namespace);
+        let metadata = changed.object_meta();
+        let restored = managers::restore(&api, &metadata, managers::others(&stored.object_meta()));
+        call(format!("give the fields of StatefulSet {} back", self.name()), restored).await?;
+        self.cluster.set(&self.namespace, self.name()).await.map(Some)
     }
 
     /// Deletes a pod, unless another one has taken its name.

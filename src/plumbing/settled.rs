@@ -37,7 +37,7 @@ impl View {
 
     /// Whether the guardian acts on the StatefulSet now.
     pub(crate) fn is_guarded(&self) -> bool {
-        guardian_core::guard_status::record(&self.set).is_some()
+        guardian_core::guard_status::is_guarded(&self.set)
     }
 
     /// The pods with the primary's role.

@@ -18,7 +18,9 @@ use crate::servers::notify;
 
 /// Runs the controller until it is stopped. `identity` is its name in the Lease and in Events.
 /// `notifications` is the folder of the Secret with the addresses that are told of problems.
-pub(crate) fn run(process: &Process<'_>, identity: &str, notifications: &Path) -> Result<(), Failure> {
+/// `runner` is the file of the runner. Without it, no pod is guarded in place, and `status` says so.
+pub(crate) fn run(process: &Process<'_>, identity: &str, notifications: &Path, runner: &Path) -> Result<(), Failure> {
+    let runner = Arc::<[u8]>::from(std::fs::read(runner).unwrap_or_default());
     let registry = Registry::new();
     let failing = notify::failing_metric(&registry).map_err(|error| error.to_string())?;
     super::run(process, Retries::Caller, |client, shutdown| {
@@ -35,7 +37,7 @@ pub(crate) fn run(process: &Process<'_>, identity: &str, notifications: &Path) -
         std::thread::spawn(move || {
             runtime.block_on(stop.run_until_cancelled(Box::pin(notify::run(cluster, own_name, secret, failing))))
         });
-        control(client, process, identity, registry, shutdown)
+        control(client, process, identity, runner, registry, shutdown)
     })
 }
 
@@ -43,6 +45,7 @@ async fn control(
     client: kube::Client,
     process: &Process<'_>,
     identity: &str,
+    runner: Arc<[u8]>,
     registry: Registry,
     shutdown: CancellationToken,
 ) -> Result<(), Failure> {
@@ -54,7 +57,7 @@ async fn control(
     // requests are answered.
     let stop = shutdown.child_token();
     let control = async {
-        let ended = take_turns(client, process, identity, &term, &stop).await;
+        let ended = take_turns(client, process, identity, runner, &term, &stop).await;
         stop.cancel();
         ended.map_err(Failure::from)
     };
@@ -67,6 +70,7 @@ async fn take_turns(
     client: kube::Client,
     process: &Process<'_>,
     identity: &str,
+    runner: Arc<[u8]>,
     current: &ArcSwap<Term>,
     stop: &CancellationToken,
 ) -> Result<(), ControllerError> {
@@ -79,6 +83,7 @@ async fn take_turns(
             clock: Clock::system(),
             samples: term.samples.clone(),
             exec: None,
+            runner: Arc::clone(&runner),
         };
         match guardian_controller::run(client.clone(), config, &term.registry, stop.clone()).await {
             Err(ControllerError::LeadershipLost(why)) => tracing::warn!(why, "leadership lost: standing by"),

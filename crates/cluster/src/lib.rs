@@ -15,6 +15,7 @@
 //! | `condition` | the conditions in the status of an object: whether a pod is ready |
 //! | `event`, `snapshot` | what an Event says, and where VolumeSnapshots are |
 //! | `runner`, `run_hook` | asks the runner in a pod to run a command, and the request for a hook |
+//! | `in_place` | copies the runner into a running pod, and removes it |
 //! | `observed` | slim objects for the controller's caches |
 //! | `set_key`, `guard`, `set_view` | which StatefulSet is meant, which policy applies, and the controller's view of it for a command |
 //! | `limits` | what the LimitRanges and ResourceQuotas of a namespace allow |
@@ -41,6 +42,7 @@ pub mod errors;
 pub mod event;
 pub mod exec;
 pub mod guard;
+pub mod in_place;
 pub mod lease;
 pub mod ledger;
 pub mod limits;

@@ -26,6 +26,7 @@ mod stopping;
 pub use around::{Budget, Namespace, Node, Service};
 pub use claim::{Claim, StorageClass, claimants};
 use guardian_core::capacity::LastWords;
+use guardian_core::copied_runners::CopiedRunners;
 use guardian_core::ledger::{Record, Rest, Verdict};
 use guardian_core::lifecycle::{self, ContainerSpec, Departed, Requirements};
 use guardian_objects::names;
@@ -137,7 +138,11 @@ impl Pod {
             .chain(&mut self.status.container_statuses)
             .for_each(|c| c.state.waiting = None);
         let finalizers = self.metadata.finalizers.take().filter(|finalizers| !finalizers.is_empty());
-        keep(&mut self.metadata, &[REVISION, names::ROLE, names::SERVING, names::AWAITS_UPDATE], &[names::SHED]);
+        keep(
+            &mut self.metadata,
+            &[REVISION, names::ROLE, names::SERVING, names::AWAITS_UPDATE],
+            &[names::SHED, names::COPIED_RUNNERS],
+        );
         self.metadata.finalizers = finalizers;
         self.status.conditions.iter_mut().for_each(Condition::slim);
         let has_failed = |status: &ContainerStatus| status.failures().next().is_some();
@@ -274,6 +279,11 @@ impl Pod {
             is_gated: self.is_gated(),
             is_debugged: self.status.ephemeral_container_statuses.iter().any(ContainerStatus::runs_or_starts),
             last_words: LastWords::Unknown,
+            in_place: metadata
+                .annotations
+                .as_ref()
+                .and_then(|all| all.get(names::COPIED_RUNNERS))
+                .map(|text| CopiedRunners::parse(text)),
         })
     }
 }

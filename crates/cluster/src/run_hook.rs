@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use guardian_core::ledger::{Run, State};
+use guardian_core::ledger::{Episode, Run, State};
 use guardian_core::lifecycle::{Cluster, Data, Observed, Pod, facts, is_new, joins, last_primary, primary, snapshot};
 use guardian_core::policy::{Hook, Policy, Program};
 use guardian_hook::protocol::{PROTOCOL, Request};
@@ -55,6 +55,34 @@ pub fn order(observed: &Observed, policy: Option<&Policy>, state: &State, run_id
 pub fn prepared(observed: &Observed, policy: &Policy, state: &State, run_id: &str, hook: &Hook) -> Option<Order> {
     let run = state.runs.get(run_id)?;
     let episode = state.episodes.get(&run.episode)?;
+    let mut env = hook.env.clone();
+    env.extend(variables(observed, policy, state, (run_id, run), episode));
+    Some(addressed(observed, run, run_id, hook.program.clone(), env))
+}
+
+/// The variables of a hook or task that a command runs in a pod without recording it. They are those that the controller would give it.
+pub fn unrecorded_variables(
+    observed: &Observed,
+    policy: &Policy,
+    state: &State,
+    hook: &str,
+    pod: &str,
+    container: &str,
+) -> BTreeMap<String, String> {
+    let ordinal = observed.pods.iter().find(|(_, other)| other.name == pod).map(|(ordinal, _)| *ordinal);
+    let episode = Episode { pod: pod.to_owned(), ordinal, reason: "Requested".to_owned(), ..Episode::default() };
+    let run = Run { hook: hook.to_owned(), pod: pod.to_owned(), container: container.to_owned(), attempt: 1, ..Run::default() };
+    let run_id = format!("direct-{:016x}", fastrand::u64(..));
+    variables(observed, policy, state, (&run_id, &run), &episode)
+}
+
+fn variables(
+    observed: &Observed,
+    policy: &Policy,
+    state: &State,
+    (run_id, run): (&str, &Run),
+    episode: &Episode,
+) -> BTreeMap<String, String> {
     let me = observed.pods.iter().find(|(_, pod)| pod.uid == run.pod_uid).map(|(ordinal, _)| *ordinal).or(episode.ordinal);
     let label = me.and_then(|n| observed.pods.get(&n)).and_then(|pod| pod.role.clone());
     let failover = state.outage.failover.as_ref().filter(|_| episode.is_failover());
@@ -79,12 +107,11 @@ pub fn prepared(observed: &Observed, policy: &Policy, state: &State, run_id: &st
         ("GUARDIAN_VERSION", failover.map(|failover| failover.version.to_string()).unwrap_or_default()),
         ("GUARDIAN_WITHOUT", left_out.collect::<Vec<_>>().join(" ")),
     ];
-    let mut env = hook.env.clone();
-    env.extend(of_guardian.map(|(name, value)| (name.to_owned(), value)));
+    let mut env = BTreeMap::from(of_guardian.map(|(name, value)| (name.to_owned(), value)));
     env.extend(surroundings(observed, Some(policy), Some(state), me, follows));
     env.extend(me.and_then(|ordinal| observed.pods.get(&ordinal)).map(|pod| pod.volumes.variable(&run.container)));
     env.extend(identity(observed, &run.hook, &run.pod, me));
-    Some(addressed(observed, run, run_id, hook.program.clone(), env))
+    env
 }
 
 fn addressed(observed: &Observed, run: &Run, run_id: &str, program: Program, env: BTreeMap<String, String>) -> Order {
@@ -92,6 +119,7 @@ fn addressed(observed: &Observed, run: &Run, run_id: &str, program: Program, env
         namespace: observed.namespace.clone(),
         pod: run.pod.clone(),
         container: run.container.clone(),
+        runner: run.runner.clone(),
         request: Request {
             version: PROTOCOL,
             pod_uid: run.pod_uid.clone(),

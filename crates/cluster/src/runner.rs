@@ -5,11 +5,13 @@
 //! | `order`, `error` | what the runner is asked for, and why there is no outcome |
 //! | `session` | the runner's output over one exec |
 //! | `connections` | connections that stay open for the next queries |
+//! | `copy` | copies the runner into a running container, and starts it there |
 //! | `awaited` | notices that a command holds the data |
 //! | `page` | reads the results that a pod's agent serves |
 
 mod awaited;
 mod connections;
+mod copy;
 mod error;
 mod order;
 mod page;
@@ -22,9 +24,11 @@ use std::time::Duration;
 
 use awaited::Awaited;
 use connections::{OpenConnections, Place};
+pub use copy::{Installation, Installed, Removal};
 use error::CONNECT;
 pub use error::ExecError;
 use futures::future::{BoxFuture, Either, pending, select};
+use guardian_core::copied_runners::RunnerPlace;
 use guardian_hook::protocol::{Collect, Collected, Outcome, Request, RunResult, Streamed, frame};
 use guardian_objects::names;
 use kube::Client;
@@ -78,6 +82,12 @@ pub trait Exec: Send + Sync {
 
     /// Reads what the agent at this address serves, and passes each line on. The first line identifies the agent.
     fn read<'a>(&'a self, agent: SocketAddr, heard: OnAnswer<'a>) -> BoxFuture<'a, Result<(), ExecError>>;
+
+    /// Copies the runner into one folder of a running container.
+    fn install<'a>(&'a self, installation: &'a Installation<'_>) -> BoxFuture<'a, Result<Installed, ExecError>>;
+
+    /// Deletes a copied runner with its folder.
+    fn remove<'a>(&'a self, removal: &'a Removal<'_>) -> BoxFuture<'a, Result<(), ExecError>>;
 }
 
 /// The runner in a real pod, reached through `pods/exec`.
@@ -109,7 +119,7 @@ impl PodExec {
         let limit = CONNECT + Duration::from_millis(request.timeout_ms) + SLACK;
         let message = frame(request)?;
         let usage = if request.receipts { Usage::RECEIPTS } else { Usage::COMMAND };
-        let mut session = open_for(usage, &self.client, order.container(), RUN).await?;
+        let mut session = open_for(usage, &self.client, order.container(), order.runner.as_ref(), RUN).await?;
         let ended = Notify::new();
         let mut outcome: Option<Outcome> = None;
         let mut listener = |line: &[u8]| {
@@ -139,7 +149,7 @@ impl PodExec {
         let message = frame(request)?;
         let exec = async {
             let converse = async {
-                let mut session = open(&self.client, order.container(), RUN).await?;
+                let mut session = open(&self.client, order.container(), order.runner.as_ref(), RUN).await?;
                 session.converse(&message, &mut |_| true, pending()).await?.ok_or(ExecError::Cut)
             };
             timeout(limit, converse).await.unwrap_or(Err(ExecError::Silent(limit)))?.outcome(&request.run_id)
@@ -167,7 +177,7 @@ impl Exec for PodExec {
             let request = &order.request;
             let longest = request.timeout_ms.max(request.undo_timeout_ms.unwrap_or_default());
             let limit = CONNECT + Duration::from_millis(longest) + SLACK;
-            let mut session = open(&self.client, order.container(), HOLD).await?;
+            let mut session = open(&self.client, order.container(), order.runner.as_ref(), HOLD).await?;
             let (begun, mut awaited) = (Notify::new(), Awaited::new(ready));
             let mut listener = |line: &[u8]| {
                 let Ok(streamed) = serde_json::from_slice::<Streamed>(line) else { return true };
@@ -203,7 +213,7 @@ impl Exec for PodExec {
                 let is_kept = kept.is_some();
                 let mut session = match kept.take() {
                     Some(session) => session,
-                    None => open(&self.client, queries.container(), COLLECT).await?,
+                    None => open(&self.client, queries.container(), queries.runner.as_ref(), COLLECT).await?,
                 };
                 match ask(&mut session, queries, &message, &mut heard).await {
                     Ok(None) => {
@@ -224,7 +234,7 @@ impl Exec for PodExec {
             let place = Place::of(queries);
             // What keeps it from connecting is said by the queries themselves.
             if self.connections.takes(&place)
-                && let Ok(session) = open(&self.client, queries.container(), COLLECT).await
+                && let Ok(session) = open(&self.client, queries.container(), queries.runner.as_ref(), COLLECT).await
             {
                 self.connections.put(place, session, IN_ADVANCE);
             }
@@ -233,6 +243,14 @@ impl Exec for PodExec {
 
     fn read<'a>(&'a self, agent: SocketAddr, heard: OnAnswer<'a>) -> BoxFuture<'a, Result<(), ExecError>> {
         Box::pin(page::read(agent, heard))
+    }
+
+    fn install<'a>(&'a self, installation: &'a Installation<'_>) -> BoxFuture<'a, Result<Installed, ExecError>> {
+        Box::pin(installation.carry_out(&self.client))
+    }
+
+    fn remove<'a>(&'a self, removal: &'a Removal<'_>) -> BoxFuture<'a, Result<(), ExecError>> {
+        Box::pin(removal.carry_out(&self.client))
     }
 
     fn is_open(&self, queries: &Queries) -> bool {
@@ -341,12 +359,27 @@ async fn ask(
 }
 
 /// Starts a subcommand of the runner.
-async fn open(client: &Client, container: Container<'_>, command: &str) -> Result<Session, ExecError> {
-    open_for(if command == COLLECT { Usage::QUERIES } else { Usage::COMMAND }, client, container, command).await
+async fn open(
+    client: &Client,
+    container: Container<'_>,
+    runner: Option<&RunnerPlace>,
+    command: &str,
+) -> Result<Session, ExecError> {
+    open_for(if command == COLLECT { Usage::QUERIES } else { Usage::COMMAND }, client, container, runner, command).await
 }
 
-async fn open_for(usage: Usage, client: &Client, container: Container<'_>, command: &str) -> Result<Session, ExecError> {
-    let connecting = Process::start(client, container, vec![names::RUNNER.to_owned(), command.to_owned()], true, usage);
+async fn open_for(
+    usage: Usage,
+    client: &Client,
+    container: Container<'_>,
+    runner: Option<&RunnerPlace>,
+    command: &str,
+) -> Result<Session, ExecError> {
+    let words = match runner {
+        Some(place) => copy::launcher(place, command),
+        None => vec![names::RUNNER.to_owned(), command.to_owned()],
+    };
+    let connecting = Process::start(client, container, words, true, usage);
     match timeout(CONNECT, connecting).await {
         Ok(Ok(process)) => Ok(Session::new(process)),
         Ok(Err(error)) => Err(refused(error)),

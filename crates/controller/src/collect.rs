@@ -31,7 +31,7 @@ mod samples;
 mod schedule;
 mod writes;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -86,6 +86,8 @@ pub(super) struct Collector {
     members_files: MembersFiles,
     metrics: Metrics,
     queue: Mutex<Queue>,
+    /// The pods, by UID, and their containers in which a query has found no runner.
+    without_runner: Mutex<BTreeMap<SetKey, BTreeSet<(String, String)>>>,
     changed: Notify,
 }
 
@@ -109,6 +111,7 @@ impl Collector {
             members_files: MembersFiles::default(),
             metrics,
             queue: Mutex::default(),
+            without_runner: Mutex::default(),
             changed: Notify::new(),
         }
     }
@@ -170,6 +173,12 @@ impl Collector {
     /// Ends all queries of a StatefulSet that is gone.
     pub(super) fn forget(&self, set: &SetKey) {
         self.keep(set, None, BTreeMap::new());
+        self.without_runner.lock().remove(set);
+    }
+
+    /// Returns and forgets the pods, by UID, and their containers in which a query has found no runner.
+    pub(super) fn take_without_runner(&self, set: &SetKey) -> BTreeSet<(String, String)> {
+        self.without_runner.lock().remove(set).unwrap_or_default()
     }
 
     /// Queries the roles of a StatefulSet now, because something has happened to it.
@@ -292,9 +301,13 @@ impl Collector {
 
     /// Handles the end of an exec: queries without an answer have failed. Returns the StatefulSet if something about it has changed.
     fn end(&self, number: u64, asked: Result<Done, JoinError>) -> Option<SetKey> {
+        let lacks_runner = matches!(asked, Ok(Err(ExecError::NoRunner)));
         let (failure, pause) = failed(asked);
         let (key, unanswered) = self.queue.lock().end(number, pause, Instant::now())?;
-        let mut is_news = false;
+        if lacks_runner {
+            self.without_runner.lock().entry(key.0.clone()).or_default().insert((key.1.pod_uid.clone(), key.1.name.clone()));
+        }
+        let mut is_news = lacks_runner;
         for ended in &unanswered {
             self.count_skipped(ended);
             is_news |= self.hear(&key, ended, Err(failure.clone()));
@@ -317,7 +330,7 @@ impl Collector {
                 false
             }
             Query::Reserve(_) => self.meters.hear_reserve(key, answer),
-            Query::Usage(_) | Query::Capacity(_) => false,
+            Query::Usage(_) | Query::Capacity(_) | Query::Stop(_) => false,
             Query::Members(..) => self.members_files.hear(set, (&container.pod_uid, &ended.pod), answer),
         }
     }
@@ -329,6 +342,7 @@ impl Collector {
             Query::Identity(_) => "identity",
             Query::Inspect(_) => "inspect",
             Query::Reserve(_) => "reserve",
+            Query::Stop(_) => "stop",
             Query::Capacity(_) => "capacity",
             Query::Members(..) => "members",
             Query::Metric(_) | Query::Usage(_) => "metric",

@@ -10,7 +10,9 @@ use guardian_core::policy::Policy;
 
 use super::action::Actions;
 use super::collect::Collector;
+use super::copies::Copies;
 use super::evidence::Evidence;
+use super::fits::Fits;
 use super::ledger::Ledgers;
 use super::queue_delays::ReportedDelay;
 use super::record::Recorder;
@@ -32,6 +34,8 @@ pub(super) struct Context {
     pub(super) clock: Clock,
     pub(super) retries: Retries,
     pub(super) suspects: Suspects,
+    pub(super) fits: Fits,
+    pub(super) copies: Copies,
 }
 
 impl Context {
@@ -40,6 +44,7 @@ impl Context {
         self.runs.withdraw(set);
         self.recorder.rest(set);
         self.collector.forget(set);
+        self.copies.forget(set);
         self.actions.keep_only(set, |_| false);
     }
 
@@ -52,6 +57,7 @@ impl Context {
         self.retries.forget(set);
         self.starts.forget(set);
         self.suspects.forget(set);
+        self.fits.forget(set);
         self.cluster.own_failures.forget(set);
     }
 

@@ -19,6 +19,7 @@
 //! | `ledger`, `prune` | the last known ledgers, and those that are no longer needed |
 //! | **in the pods** | |
 //! | `runs`, `queue_delays` | run hooks, a limited number at a time, and report long waits |
+//! | `in_place`, `fits`, `copies` | label running pods whose template lacks the guardian's part, and copy the runner into them |
 //! | `snapshots` | freezes the data of a pod while its volumes are snapshotted |
 //! | `collect` | asks for roles and metrics, with limits, and keeps the answers |
 //! | `starts`, `stops` | tell pods that start or stop what only the controller knows |
@@ -32,12 +33,15 @@
 mod action;
 mod collect;
 mod context;
+mod copies;
 mod departed;
 mod due;
 mod events;
 mod evidence;
+mod fits;
 mod group;
 mod hand_over;
+mod in_place;
 mod lease;
 mod ledger;
 mod metrics;
@@ -106,6 +110,8 @@ pub struct Config {
     pub samples: Samples,
     /// How hooks are run. `None`: with `pods/exec`.
     pub exec: Option<Arc<dyn Exec>>,
+    /// The program of the runner, for the pods that are guarded in place.
+    pub runner: Arc<[u8]>,
 }
 
 /// Why the controller stopped.
@@ -152,6 +158,7 @@ async fn lead(client: Client, config: Config, policies: WatchedPolicies, metrics
     let exec = config.exec.unwrap_or_else(|| Arc::new(PodExec::new(client.clone())));
     let (cluster, writers, stopping) = Cluster::new(policies, config.clock.clone());
     let (starts, starting, hurries) = Starts::new();
+    let (copies, copy_jobs) = copies::Copies::new();
     let context = Arc::new(Context {
         cluster: Arc::new(cluster),
         collector: Collector::new(Arc::clone(&exec), config.clock.clone(), config.samples, metrics.clone()),
@@ -164,6 +171,8 @@ async fn lead(client: Client, config: Config, policies: WatchedPolicies, metrics
         clock: config.clock,
         retries: Retries::default(),
         suspects: suspects::Suspects::default(),
+        fits: fits::Fits::default(),
+        copies,
     });
 
     // All of these name StatefulSets that are due.
@@ -193,6 +202,7 @@ async fn lead(client: Client, config: Config, policies: WatchedPolicies, metrics
         context.runs.drive(finished, begun, delayed),
         context.collector.drive(heard),
         context.starts.drive(&exec, starting),
+        context.copies.drive(copy_jobs, client.clone(), Arc::clone(&exec), context.clock.clone(), config.runner),
         reconcile::tell_starting(&context, hurries),
         stops::drive(client.clone(), Arc::clone(&exec), metrics.stops, stopping, look),
         context.cluster.watch_evictions(&client),

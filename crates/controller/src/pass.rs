@@ -15,7 +15,7 @@ use tokio::time::Instant;
 
 use super::ledger::StoreError;
 use super::runs::Wait;
-use super::{Context, action, starts};
+use super::{Context, action, in_place, starts};
 
 /// One pass over a StatefulSet of which everything is known but its ledger.
 pub(super) struct Pass<'a> {
@@ -103,6 +103,11 @@ impl Pass<'_> {
         let (mut holds, mut wakes) = (decision.holds.clone(), Vec::from_iter(decision.wake));
         wakes.extend((!are_told).then(|| now.checked_add(starts::TELL_AGAIN).ok()).flatten());
         wakes.extend(refused.again.and_then(|pause| now.checked_add(pause).ok()));
+        let is_quiet = decision.steps.is_empty() && refused.again.is_none() && observed.running.is_empty();
+        if is_quiet && observed.set.hold.is_none() && in_place::is_released(observed) {
+            wakes.extend(context.copies.release(key, observed, now));
+        }
+        holds.extend(context.copies.hold(key, now));
         holds.extend(edited.clone());
         holds.extend(refused.holds);
         holds.extend(context.actions.holds(key));

@@ -26,6 +26,7 @@ use guardian_core::lifecycle::{Held, Observed, decide, snapshot};
 use guardian_core::reason;
 use tokio::time::Instant;
 
+use super::in_place::{self, Standing};
 use super::ledger::StoreError;
 use super::pass::Pass;
 use super::stops::AT_ONCE;
@@ -41,9 +42,13 @@ pub(super) async fn reconcile(
     context: &Context,
 ) -> Result<Option<Duration>, StoreError> {
     let of_successor = successors::notice(key, set, context).await?;
-    let again = pass(key, set, since, context).await?;
+    let of_running_pods = match in_place::keep(key, set, context).await {
+        Standing::Settled(again) => again,
+        Standing::Changing(again) => return Ok(Some(again)),
+    };
+    let again = pass(key, set, since, context).await?.into_iter().chain(of_running_pods);
     record_own_failures(key, set, context).await?;
-    Ok(again.into_iter().chain(of_successor).chain(finish_snapshot(key, set, context).await?).min())
+    Ok(again.chain(of_successor).chain(finish_snapshot(key, set, context).await?).min())
 }
 
 async fn pass(key: &SetKey, set: &StatefulSet, since: Instant, context: &Context) -> Result<Option<Duration>, StoreError> {
@@ -53,7 +58,10 @@ async fn pass(key: &SetKey, set: &StatefulSet, since: Instant, context: &Context
     };
     context.recorder.guards(key, &set.metadata, context.cluster.is_guarded(set));
 
-    let (guard, now) = (context.cluster.guard(set), context.clock.now());
+    let now = context.clock.now();
+    // Pods that are no longer guarded in place keep their label until their Services and their budget are as before.
+    let is_left = in_place::is_released(&observed) && !observed.set.guarded && observed.set.hold.is_none();
+    let guard = if is_left { Guard::NoPolicy } else { context.cluster.guard(set) };
     if matches!(guard, Guard::NoPolicy | Guard::Policy(..))
         && let Some(until) = context.cluster.replaced.until(set, guard.policy(), now)
         && context.needs_policy(key, &observed)
@@ -68,8 +76,8 @@ async fn pass(key: &SetKey, set: &StatefulSet, since: Instant, context: &Context
         (observed.running, observed.ends) = context.runs.of(key);
     }
 
-    let has_reserve = context.ledgers.remembered(key).is_some_and(|state| state.capacity.has_reserve());
-    context.collector.keep(key, guard.policy(), action::queries(&observed, guard.policy(), has_reserve));
+    let remembered = context.ledgers.remembered(key);
+    context.collector.keep(key, guard.policy(), action::queries(&observed, guard.policy(), remembered.as_deref(), now));
     context.complete(key, guard.policy(), &mut observed);
 
     let held = |(reason, why)| Held { scenario: "", reason, why };

@@ -200,6 +200,7 @@ fn peers(observed: &Observed, asking: &Queries) -> Vec<Queries> {
         namespace: observed.namespace.clone(),
         pod,
         container: container.to_owned(),
+        runner: None,
         request: Collect::new(uid, vec![probe.clone()]),
     };
     let is_up = |pod: &&Pod| pod.is_up();
@@ -223,6 +224,7 @@ fn queries(observed: &Observed, policy: Option<&Policy>, state: &State, ordinal:
         namespace: observed.namespace.clone(),
         pod: pod.pod.clone(),
         container: names::INIT_HOOK.to_owned(),
+        runner: None,
         request: Collect { start: Some(start), ..Collect::new(pod.uid.clone(), Vec::new()) },
     })
 }

@@ -87,6 +87,9 @@ pub(super) async fn drive(
 
 /// The message for the pod, still without the reason, and how long the pod waits for it. `None` if its preStop does not.
 fn notice(pod: &Stopping, StoppingSet { observed, policy, state }: &StoppingSet) -> Option<(Queries, Duration)> {
+    if observed.pods.get(&pod.leaving.ordinal).is_some_and(|pod| pod.in_place.is_some()) {
+        return None;
+    }
     let wait = policy.hooks.stop_wait();
     let hook = policy.hooks.pre_stop.as_ref().filter(|_| !wait.is_zero())?;
     let named = hook.container.as_ref().or(policy.container.as_ref());
@@ -100,6 +103,7 @@ fn notice(pod: &Stopping, StoppingSet { observed, policy, state }: &StoppingSet)
         namespace: pod.set.namespace.clone(),
         pod: pod.pod.clone(),
         container: named.unwrap_or(&pod.first_container).clone(),
+        runner: None,
         request: Collect { stop: Some(stop), ..Collect::new(pod.uid.clone(), Vec::new()) },
     };
     Some((queries, wait))

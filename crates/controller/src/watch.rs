@@ -24,6 +24,7 @@ use guardian_cluster::watch::{all, events, labelled, quiet, touched};
 use guardian_core::backup::announcement::{self, Announcement};
 use guardian_core::capacity::Storage;
 use guardian_core::lifecycle::{self, Departed, Observed};
+use guardian_core::policy::Policy;
 use guardian_objects::names;
 use jiff::Timestamp;
 use k8s_openapi::api::coordination::v1::Lease;
@@ -311,12 +312,17 @@ impl Cluster {
         Guard::of(set, self.policies.lock().known())
     }
 
-    /// Whether the template of a StatefulSet with a policy contains anything of the guardian. `None` if no policy applies, or the
+    /// Whether a StatefulSet with a policy has the guardian's part in its template, or is guarded in place. `None` if no policy applies, or the
     /// StatefulSet is being deleted.
     pub(super) fn is_guarded(&self, set: &StatefulSet) -> Option<bool> {
         self.enabled(set.metadata.namespace.as_deref()?)?;
         let has_policy = matches!(self.guard(set), Guard::Policy(..));
-        (has_policy && set.metadata.deletion_timestamp.is_none()).then(|| set.is_written())
+        (has_policy && set.metadata.deletion_timestamp.is_none()).then(|| set.is_guarded())
+    }
+
+    /// Whether the approval of a policy lets it guard running pods.
+    pub(super) fn allows_in_place(&self, namespace: &str, policy: &Policy) -> bool {
+        self.policies.lock().known().allows_in_place(namespace, &policy.digest)
     }
 
     /// Whether the guardian is enabled in the namespace, and it is not being deleted.

@@ -6,6 +6,12 @@ pub const NOT_CHECKED: &str = "not-checked";
 pub const DATA_NOT_ON_VOLUME: &str = "data-not-on-volume";
 /// The server writes no file from which it could restart, so a restart of the pod empties the database.
 pub const NOT_PERSISTENT: &str = "not-persistent";
+/// The signal with which Kubernetes stops the container does not reach the server, so every restart kills it.
+pub const NO_STOP_SIGNAL: &str = "no-stop-signal";
+
+/// The other members know the server by the IP address of its pod, so the next pod is no member.
+pub const NAMED_BY_ADDRESS: &str = "named-by-address";
+
 /// A crash loses writes that the server has acknowledged.
 pub const LOSES_WRITES: &str = "loses-writes";
 /// The image lacks a program that a dump needs.

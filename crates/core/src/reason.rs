@@ -163,6 +163,8 @@ reasons! {
         NoHook,
         /// The policy names a container that the pod does not have.
         NoSuchContainer,
+        /// The runner cannot be copied into a running pod.
+        NoRunner,
         /// A pod does not report its role, or reports something that is not a role.
         RoleUnknown,
         /// Two pods claim a role with the same version, or one does while the other is away.

@@ -1,5 +1,9 @@
 //! Determines why a pod is being stopped, from what Kubernetes has recorded when the deletion is seen. Its `preStop` gets the reason.
 
+mod pre_stop;
+
+pub use pre_stop::PreStop;
+
 use std::ops::Range;
 
 use guardian_objects::StatefulSet;

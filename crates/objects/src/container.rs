@@ -75,6 +75,7 @@ models! {
     SecurityContext like core::SecurityContext {
         run_as_user, run_as_user_mut: Option<u64> = "/runAsUser";
         run_as_non_root, run_as_non_root_mut: Option<bool> = "/runAsNonRoot";
+        has_read_only_root: bool = "/readOnlyRootFilesystem";
         seccomp_profile, seccomp_profile_mut: Option<&Value> = "/seccompProfile";
     }
 

@@ -33,7 +33,7 @@ pub const FAIL_OPEN: &str = "stateful-guardian.io/fail-open";
 pub const POLICY: &str = "stateful-guardian.io/policy";
 /// Key of the policy in its ConfigMap; the other keys are scripts.
 pub const POLICY_KEY: &str = "policy.yaml";
-/// Pod label, part of the template: the controller watches pods with it.
+/// Pod label: the controller watches pods with it. It is part of the template, or the controller sets it to guard a pod in place.
 pub const GUARDED: &str = "stateful-guardian.io/guarded";
 /// Pod label: the role that the policy's `role` command printed.
 pub const ROLE: &str = "stateful-guardian.io/role";
@@ -61,6 +61,12 @@ pub const PROBE_PREFIX: &str = "guardian-probe-";
 pub const SHED: &str = "stateful-guardian.io/shed";
 /// Template annotation: the record of what was written, with the previous values.
 pub const INJECTED: &str = "stateful-guardian.io/injected";
+
+/// StatefulSet annotation, with the name of a policy: the controller guards the pods that lack the guardian's part in their template.
+pub const IN_PLACE: &str = "stateful-guardian.io/guarded-in-place";
+
+/// Annotation of a pod that is guarded in place. Its JSON says where the runner is in each container, or why it is not there.
+pub const COPIED_RUNNERS: &str = "stateful-guardian.io/runners";
 /// StatefulSet annotation: `"false"` opts the StatefulSet out; the next template change removes what was written.
 pub const INJECT: &str = "stateful-guardian.io/inject";
 /// Annotation of a StatefulSet or namespace, with a reason as its value: the guardian does nothing and denies nothing there.

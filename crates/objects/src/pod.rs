@@ -22,6 +22,7 @@ models! {
     ContainerStatus like core::ContainerStatus {
         name, name_mut: &str = "/name";
         image, image_mut: &str = "/image";
+        image_id: &str = "/imageID";
         container_id: Option<&str> = "/containerID";
         is_ready: bool = "/ready";
         restarts: u64 = "/restartCount";

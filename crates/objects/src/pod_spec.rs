@@ -26,6 +26,7 @@ models! {
         active_deadline_seconds, active_deadline_seconds_mut: Option<u64> = "/activeDeadlineSeconds";
         host_network, host_network_mut: bool = "/hostNetwork";
         node_name: &str = "/nodeName";
+        subdomain: &str = "/subdomain";
         node_selector, node_selector_mut: Texts = "/nodeSelector";
         affinity, affinity_mut: Option<&Value> = "/affinity";
         node_affinity: Option<&Value> = "/affinity/nodeAffinity";

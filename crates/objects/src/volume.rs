@@ -11,6 +11,8 @@ models! {
         claim_name, claim_name_mut: Option<&str> = "/persistentVolumeClaim/claimName";
         persistent_volume_claim: Option<&Value> = "/persistentVolumeClaim";
         empty_dir: Option<&Value> = "/emptyDir";
+        empty_dir_medium: &str = "/emptyDir/medium";
+        empty_dir_size_limit: &str = "/emptyDir/sizeLimit";
         host_path: Option<&Value> = "/hostPath";
         ephemeral: Option<&Value> = "/ephemeral";
         ephemeral_claim, ephemeral_claim_mut: Option<&Claim> = "/ephemeral/volumeClaimTemplate";

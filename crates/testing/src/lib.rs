@@ -11,6 +11,7 @@
 
 mod agents;
 mod api;
+mod copies;
 mod crowd;
 mod disks;
 mod exec;

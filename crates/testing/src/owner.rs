@@ -62,7 +62,7 @@ impl Stage {
             undo: None,
             undo_timeout_ms: None,
         };
-        Order { namespace: NAMESPACE.to_owned(), pod: pod_name, container: SET.to_owned(), request, held_for: None }
+        Order { namespace: NAMESPACE.to_owned(), pod: pod_name, container: SET.to_owned(), runner: None, request, held_for: None }
     }
 
     /// Starts it and disconnects a moment later.

@@ -8,6 +8,7 @@ use std::time::Duration;
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use guardian_cluster::runner::{Exec, ExecError, OnAnswer, Order, Queries};
+use guardian_cluster::runner::{Installation, Installed, Removal};
 use guardian_hook::protocol::{
     self, AGENDA, ANSWER_AFTER_MS, Collected, EMPTY_COMMAND, Facts, Outcome, PROTOCOL, PUT_CONTENT, Program, Refusal, RunResult,
     Sample, Tail, Usage,
@@ -18,6 +19,7 @@ use tokio::time::Instant;
 
 use crate::agents::Agents;
 use crate::api::{Api, Call, Process};
+use crate::copies::Copies;
 use crate::fault::Fault;
 use crate::sim::Resource;
 
@@ -52,6 +54,8 @@ impl Answer {
 pub struct Runner {
     api: Api,
     inner: Arc<Mutex<Inner>>,
+    /// The runners that the controller has copied into running containers.
+    pub copies: Arc<Copies>,
 }
 
 #[derive(Default)]
@@ -131,7 +135,7 @@ impl Runner {
     /// Runners whose hooks all succeed.
     #[must_use]
     pub fn new(api: Api) -> Self {
-        Self { api, inner: Arc::default() }
+        Self { api, inner: Arc::default(), copies: Arc::default() }
     }
 
     /// Sets how the next hooks behave, one after the other; later ones succeed.
@@ -319,11 +323,12 @@ impl Runner {
     /// Runs probes one after the other. What each one does is decided when it runs.
     async fn collect(&self, questions: &Queries, heard: OnAnswer<'_>) -> Result<(), ExecError> {
         let Queries { namespace, pod, container, request, .. } = questions;
-        let (uid, _) = self.container(namespace, pod, container).ok_or_else(unreachable)?;
+        let (uid, container_id) = self.container(namespace, pod, container).ok_or_else(unreachable)?;
         if self.lock().lost.contains(pod) {
             return Err(unreachable());
         }
-        if !self.is_guarded(namespace, pod) {
+        let has_vanished = questions.runner.as_ref().is_some_and(|place| !self.copies.has(&container_id, &place.folder));
+        if !self.is_guarded(namespace, pod) || has_vanished {
             return Err(ExecError::NoRunner);
         }
         if uid != request.pod_uid {
@@ -443,6 +448,23 @@ struct Reached {
 }
 
 impl Exec for Reached {
+    fn install<'a>(&'a self, installation: &'a Installation<'_>) -> BoxFuture<'a, Result<Installed, ExecError>> {
+        Box::pin(async move {
+            let (namespace, pod, container) = installation.container;
+            let (_, container_id) = self.runner.container(namespace, pod, container).ok_or_else(unreachable)?;
+            Ok(self.runner.copies.install(&container_id, installation))
+        })
+    }
+
+    fn remove<'a>(&'a self, removal: &'a Removal<'_>) -> BoxFuture<'a, Result<(), ExecError>> {
+        Box::pin(async move {
+            let (namespace, pod, container) = removal.container;
+            let (_, container_id) = self.runner.container(namespace, pod, container).ok_or_else(unreachable)?;
+            self.runner.copies.remove(&container_id, &removal.place.folder);
+            Ok(())
+        })
+    }
+
     fn run<'a>(&'a self, order: &'a Order) -> BoxFuture<'a, Result<Outcome, ExecError>> {
         Box::pin(async move {
             let Process { name, api, crash } = &self.process;

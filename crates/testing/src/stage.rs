@@ -110,6 +110,7 @@ impl Stage {
             clock,
             samples,
             exec: Some(self.runner.reached_by(process)),
+            runner: Arc::from(*b"runner"),
         };
         let registry = Registry::new();
         *self.registry.lock().unwrap_or_else(PoisonError::into_inner) = registry.clone();

@@ -72,6 +72,14 @@ impl Stage {
         }
     }
 
+    /// Like [`approve_policy`](Self::approve_policy), but the policy may also guard running pods.
+    pub fn approve_policy_in_place(&self, text: &str) {
+        let entry = json!({"policy": "redis-policy", "user": "jane", "time": self.now(), "inPlace": true});
+        for map in self.approvals() {
+            self.edit(&map, |map| map["data"][approval(NAMESPACE, &whole(text))] = json!(entry.to_string()));
+        }
+    }
+
     /// Revokes all approvals.
     pub fn revoke_approvals(&self) {
         for map in self.approvals() {
@@ -194,7 +202,7 @@ impl Stage {
     /// Sets an annotation of the StatefulSet; `None` removes it.
     pub fn annotate_set(&self, name: &str, value: Option<&str>) {
         self.edit(&key("apps/v1", "statefulsets", SET), |set| {
-            set["metadata"]["annotations"] = value.map_or_else(|| json!({}), |value| json!({name: value}));
+            json_patch::merge(set, &json!({"metadata": {"annotations": {name: value}}}));
         });
     }
 

@@ -22,7 +22,7 @@ async fn shell(line: &str) -> Outcome<Done> {
 }
 
 async fn guard(ns: &Namespace) -> Outcome<Done> {
-    shell(&format!("guardian guard -n {} app --yes", ns.name)).await
+    shell(&format!("guardian guard -n {} app --restart --yes", ns.name)).await
 }
 
 async fn use_image(ns: &Namespace, image: &str) -> Outcome {

@@ -83,7 +83,7 @@ async fn a_running_database_is_guarded_as_the_page_says_and_keeps_its_data() -> 
         };
         redis("set order 7").await?;
         for line in typed(&read("docs/charts.md")?).iter().filter(|line| !line.starts_with("helm ")) {
-            let line = line.replace("guard -n", "guard --yes -n").replace("cache", "redis").replace("shop", &ns.name);
+            let line = line.replace("guard -n", "guard --restart --yes -n").replace("cache", "redis").replace("shop", &ns.name);
             shell_within(folder.path(), &line, Duration::from_mins(4)).await?.ok()?;
         }
         for pod in &pods {

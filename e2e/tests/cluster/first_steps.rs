@@ -4,7 +4,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use guardian_e2e::{
-    Done, Failure, Namespace, Outcome, application, eventually, guardian, guardian_started, namespace, policy, shell_within,
+    Done, Failure, Namespace, Outcome, application, eventually, guardian, guardian_started, is_guarded, namespace, policy,
+    shell_within,
 };
 use serde_json::{Value, json};
 
@@ -49,7 +50,7 @@ async fn a_release_is_scanned_and_then_guarded_by_a_command_that_is_killed_and_r
             sql(ns, &format!("alter system set synchronous_standby_names = '{standbys}'")).await?;
             sql(ns, "alter system reset synchronous_commit").await?;
             sql(ns, "select pg_reload_conf()").await?;
-            let plan = run(ns, "guard -n NS db-primary --dry-run").await?.ok()?.stdout;
+            let plan = run(ns, "guard -n NS db-primary --restart --dry-run").await?.ok()?.stdout;
             assert_eq!(
                 [plan.contains("also pause"), plan.contains("until they reconnect")],
                 [pauses, !standbys.is_empty()],
@@ -58,12 +59,11 @@ async fn a_release_is_scanned_and_then_guarded_by_a_command_that_is_killed_and_r
         }
 
         // Dropping the process kills it.
-        let first = guardian_started(&["guard", "--yes", "-n", &ns.name, "db-primary"])?;
-        until_restart_begins(ns, "db-read").await?;
+        let first = guardian_started(&["guard", "--restart", "--yes", "-n", &ns.name, "db-primary"])?;
+        until_template_is_written(ns, "db-read").await?;
         ns.replaced(&old[0]).await?;
         drop(first);
-        until_status(ns, "db-read", "guardian guard -n").await?;
-        shell_within(Path::new("."), &format!("guardian guard --yes -n {} db-read", ns.name), WITHIN).await?.ok()?;
+        shell_within(Path::new("."), &format!("guardian guard --restart --yes -n {} db-read", ns.name), WITHIN).await?.ok()?;
         replaced_in_order(ns, &old).await?;
         until_status(ns, "db-read", "").await?;
         assert_eq!(sql(ns, "select count(*) from orders").await?.trim(), "1000");
@@ -72,16 +72,16 @@ async fn a_release_is_scanned_and_then_guarded_by_a_command_that_is_killed_and_r
         let before = ns.kubectl.get("statefulset", "db-read").await?;
         apply(ns).await?;
         assert_eq!(ns.kubectl.get("statefulset", "db-read").await?["spec"], before["spec"]);
-        assert_eq!(before["spec"]["updateStrategy"]["rollingUpdate"]["partition"], 0);
+        assert!(is_guarded(&ns.kubectl.get("statefulset", "db-primary").await?));
         Ok(())
     })
     .await
 }
 
-/// Before its first restart, `guard` checks each pod, and tries the guardian's image on each node.
-async fn until_restart_begins(ns: &Namespace, set: &str) -> Outcome {
-    let annotation = r"{.metadata.annotations.stateful-guardian\.io/first-restart}";
-    let wait = format!("kubectl -n {} wait --timeout=5m --for='jsonpath={annotation}=0' statefulset/{set}", ns.name);
+/// Before it changes the template, `guard` checks each pod, and tries the images on each node.
+async fn until_template_is_written(ns: &Namespace, set: &str) -> Outcome {
+    let annotation = r"{.spec.template.metadata.annotations.stateful-guardian\.io/injected}";
+    let wait = format!("kubectl -n {} wait --timeout=5m --for='jsonpath={annotation}' statefulset/{set}", ns.name);
     shell_within(Path::new("."), &wait, WITHIN).await?.ok().map(drop)
 }
 
@@ -108,14 +108,14 @@ async fn no_restart_empties_a_database_unless_that_is_accepted() -> Outcome {
         }
         until_redis(ns, "copy-0", "get job", "kept").await?;
         for set in ["queue", "unsaved"] {
-            let said = run(ns, &format!("guard -n NS {set} --yes")).await?.stderr;
+            let said = run(ns, &format!("guard -n NS {set} --restart --yes")).await?.stderr;
             assert!(said.contains(&format!("a restart empties StatefulSet {set}")), "{said}");
             until_redis(ns, &format!("{set}-0"), "get job", "kept").await?;
         }
-        run(ns, "guard -n NS main --yes").await?.ok()?;
+        run(ns, "guard -n NS main --restart --yes").await?.ok()?;
         until_redis(ns, "copy-0", "get job", "kept").await?;
 
-        run(ns, "guard -n NS queue --yes --accept-data-loss").await?.ok()?;
+        run(ns, "guard -n NS queue --restart --yes --accept-data-loss").await?.ok()?;
         let said = run(ns, "disable NS --eject --yes").await?.stderr;
         assert!(said.contains("a restart empties StatefulSet queue") && !said.contains("StatefulSet copy"), "{said}");
         run(ns, "disable NS --eject --yes --accept-data-loss").await?.ok().map(drop)
@@ -131,7 +131,7 @@ async fn a_database_without_a_pvc_passes_the_checks_of_a_repeated_guard() -> Out
         let manifests = format!("{without_claims}      volumes: [{{name: data, emptyDir: {{}}}}]\n");
         ns.kubectl.with_input(&["apply", "-f", "-"], &manifests).await?.ok()?;
         ns.ready("postgres-0").await?;
-        run(ns, "guard -n NS postgres --yes --accept-data-loss").await?.ok()?;
+        run(ns, "guard -n NS postgres --restart --yes --accept-data-loss").await?.ok()?;
         run(ns, "guard -n NS postgres").await?.ok().map(drop)
     })
     .await
@@ -148,7 +148,7 @@ async fn the_plan_names_the_longer_pause_of_a_primary_that_needs_its_replica() -
         until_redis(ns, "copy-0", "get job", "kept").await?;
         for needed in [0, 1] {
             until_redis(ns, "main-0", &format!("config set min-replicas-to-write {needed}"), "OK").await?;
-            let plan = run(ns, "guard -n NS main --dry-run").await?.ok()?.stdout;
+            let plan = run(ns, "guard -n NS main --restart --dry-run").await?.ok()?.stdout;
             assert_eq!(plan.contains("also pause while each replica restarts"), needed == 1, "{plan}");
         }
         Ok(())
@@ -158,11 +158,13 @@ async fn the_plan_names_the_longer_pause_of_a_primary_that_needs_its_replica() -
 
 #[tokio::test]
 async fn eject_leaves_no_partition_of_an_interrupted_guard() -> Outcome {
-    namespace::not_enabled_within("first-eject", WITHIN, async |ns| {
+    namespace::enabled_within("first-eject", WITHIN, async |ns| {
         ns.kubectl.apply_objects(&redis("db", 3, "secret", &["--appendonly", "yes"], &Value::Null)).await?;
         let old = [ns.ready("db-0").await?, ns.ready("db-2").await?];
-        let first = guardian_started(&["guard", "--yes", "-n", &ns.name, "db"])?;
-        until_restart_begins(ns, "db").await?;
+        let text = policy_text("db", "from: redis-basic\ninject: {inPlace: false}");
+        ns.kubectl.apply_objects(&[policy("db", &text, &[])]).await?;
+        let first = guardian_started(&["guard", "--restart", "--yes", "-n", &ns.name, "db"])?;
+        until_template_is_written(ns, "db").await?;
         ns.replaced(&old[1]).await?;
         drop(first);
         run(ns, "disable NS --eject --yes").await?.ok()?;
@@ -183,7 +185,7 @@ async fn guard_says_which_answer_the_controller_waits_for() -> Outcome {
         // `guard` ends only if the user runs the command that it prints.
         let adopt = format!("guardian adopt -n {} app --bootstrapped", ns.name);
         let user = format!("grep --line-buffered -F '{adopt}' | while read -r _; do {adopt} --yes; done");
-        let line = format!("guardian guard --yes -n {} app 2>&1 | {user}", ns.name);
+        let line = format!("guardian guard --restart --yes -n {} app 2>&1 | {user}", ns.name);
         let printed = shell_within(Path::new("."), &line, WITHIN).await?.ok()?.stdout;
         assert!(printed.contains("the data of an existing cluster"), "{printed}");
         Ok(())
@@ -201,24 +203,25 @@ async fn guard_with_failing_checks(ns: &Namespace, failures: u32) -> Outcome<Don
     );
     let text = policy_text("app", "hooks: {preStop: {command: ['true']}}\ntasks: {preflight: {script: check.sh}}");
     ns.kubectl.apply_objects(&[policy("app", &text, &[("check.sh", &script)])]).await?;
-    run(ns, "guard -n NS app --yes").await?.ok()
+    run(ns, "guard -n NS app --restart --yes").await
 }
 
 #[tokio::test]
 async fn guard_waits_until_the_checks_pass_again() -> Outcome {
     namespace::enabled("guard-waits", async |ns| {
-        let Done { stdout, stderr, .. } = guard_with_failing_checks(ns, 3).await?;
-        assert!(stdout.contains("pass again: preflight app-0") && !stderr.contains("have not passed"), "{stdout}{stderr}");
+        let Done { stdout, stderr, .. } = guard_with_failing_checks(ns, 3).await?.ok()?;
+        assert!(stdout.contains("pass again: preflight app-0"), "{stdout}{stderr}");
         run(ns, "check -n NS app").await?.ok().map(drop)
     })
     .await
 }
 
 #[tokio::test]
-async fn guard_warns_of_a_check_that_fails_since_the_restart() -> Outcome {
+async fn guard_fails_for_a_check_that_fails_since_the_restart() -> Outcome {
     namespace::enabled_within("guard-warns", WITHIN, async |ns| {
-        let Done { stdout, stderr, .. } = guard_with_failing_checks(ns, 1000).await?;
-        assert!(stdout.contains("No primary.") && stderr.contains("have not passed"), "{stdout}{stderr}");
+        let Done { code, stdout, stderr, .. } = guard_with_failing_checks(ns, 1000).await?;
+        assert_eq!(code, Some(1));
+        assert!(stdout.contains("No primary.") && stderr.contains("has not worked since their restart"), "{stdout}{stderr}");
         let again = run(ns, "guard -n NS app --yes").await?;
         assert!(again.code == Some(1) && again.stdout.contains("No primary."), "{again:?}");
         Ok(())

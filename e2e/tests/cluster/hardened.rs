@@ -36,7 +36,7 @@ async fn check_names_the_missing_programs_and_guard_adds_them_for_every_kind_of_
             assert_eq!(ns.ready(FIRST).await?.uid(), pod_before.uid());
 
             let guardian = async |command: &str| bucket.shell(&format!("guardian {command} -n {} {SET}", ns.name)).await?.ok();
-            let guarded = guardian("guard --yes").await?;
+            let guarded = guardian("guard --restart --yes").await?;
             assert!(guarded.stdout.contains("missing programs from busybox:"), "{guarded:?}");
             assert!(!guardian("check").await?.stdout.contains("lacks"));
             guardian("backup create").await?;

@@ -80,7 +80,7 @@ async fn a_tenant_guards_and_unguards_postgres_under_writes_and_gets_it_back_as_
         let before = state().await?;
 
         for is_policy_deleted in [false, true] {
-            run(ns, "--as tenant guard postgres --yes").await?.ok()?;
+            run(ns, "--as tenant guard postgres --restart --yes").await?.ok()?;
             until_reserved(ns).await?;
             run(ns, "--as tenant status postgres").await?.ok()?;
             run(ns, "--as tenant check postgres").await?.ok()?;
@@ -106,7 +106,7 @@ async fn what_stays_on_the_volume_of_a_stopped_database_is_named_and_removed_by_
     namespace::enabled_within("leave-stopped", WITHIN, async |ns| {
         ns.kubectl.with_input(&["apply", "-f", "-"], &postgres_on_own_volume()?).await?.ok()?;
         ns.ready("postgres-0").await?;
-        run(ns, "guard postgres --yes").await?.ok()?;
+        run(ns, "guard postgres --restart --yes").await?.ok()?;
         until_reserved(ns).await?;
         for (replicas, stays) in [("--replicas=0", true), ("--replicas=1", false)] {
             ns.kubectl.run(&["scale", "statefulset", "postgres", replicas]).await?.ok()?;
@@ -212,7 +212,7 @@ async fn a_release_of_helm_stays_unguarded_in_an_upgrade_and_a_rollback() -> Out
         };
         upgrade("first").await?;
         ns.settled("db").await?;
-        run(ns, "guard db --yes").await?.ok()?;
+        run(ns, "guard db --restart --yes").await?.ok()?;
         run(ns, "unguard db --yes").await?.ok()?;
         let given_back = template(ns, "db").await?;
         assert!(!given_back.to_string().contains("guardian"), "{given_back}");
@@ -236,20 +236,21 @@ async fn an_image_that_cannot_be_pulled_leaves_no_pod_down() -> Outcome {
         let pod = ns.ready("db-0").await?;
         let before = template(ns, "db").await?;
         with("{shell: '127.0.0.1:1/missing:1'}").await?;
-        let said = run(ns, "guard db --yes").await?.stderr;
+        let said = run(ns, "guard db --restart --yes").await?.stderr;
         assert!(said.contains("imagePullSecrets") && said.contains("No pod was restarted"), "{said}");
         assert_eq!(uid(&ns.ready("db-0").await?), uid(&pod));
 
         ns.kubectl.run(&["create", "quota", "one-pod", "--hard=pods=1"]).await?.ok()?;
         ns.kubectl.run(&["wait", "--for=jsonpath={.status.used.pods}=1", "quota/one-pod"]).await?.ok()?;
-        assert!(run(ns, "guard db --dry-run").await?.ok()?.stdout.contains("a quota leaves no room"));
-        let said = run(ns, "guard db --yes").await?.stderr;
+        assert!(run(ns, "guard db --restart --dry-run").await?.ok()?.stdout.contains("quota leaves no room"));
+        assert!(run(ns, "guard db --restart --yes").await?.stderr.contains("--accept-outage"));
+        let said = run(ns, "guard db --restart --accept-outage --yes").await?.stderr;
         assert!(said.contains("it is not checked") && said.contains("The change is taken back"), "{said}");
         assert_eq!(template(ns, "db").await?, before);
         ns.ready("db-0").await?;
 
         with("{inMemory: true}").await?;
-        run(ns, "guard db --yes").await?.ok()?;
+        run(ns, "guard db --restart --accept-outage --yes").await?.ok()?;
         assert!(is_guarded(&ns.kubectl.get("statefulset", "db").await?));
         ns.kubectl.exec("db-0", &["grep", " /guardian tmpfs ", "/proc/mounts"]).await.map(drop)
     })

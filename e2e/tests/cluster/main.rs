@@ -24,6 +24,7 @@ mod groups;
 mod guards;
 mod hand_overs;
 mod hardened;
+mod in_place;
 mod inspection;
 mod leaving;
 mod lives;

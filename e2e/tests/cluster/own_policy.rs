@@ -66,7 +66,7 @@ tasks: {mark: {script: mark.sh}}";
     ];
     namespace::not_enabled("own-check", async |ns| {
         let reader = with_unguarded_app(ns, 2).await?;
-        prints(&reader, "guardian guard -n shop app --dry-run", "Warning: this restart can only wait ...").await?;
+        prints(&reader, "guardian guard -n shop app --restart --dry-run", "Warning: this restart can only wait ...").await?;
         reader.save("policy.yaml", &app_policy(keys, &scripts).to_string())?;
         let failed = "{ guardian check -n shop app -f policy.yaml -o json || true; } | jq -r '.checks[] | .state + \" \" + .subject + \" \" + .message'";
         let expected = "failed ... printed 3 ...\nfailed bash.sh ... no /bin/bash\nfailed broken.sh ... syntax ...\nok mark.sh, inspect ...\n\

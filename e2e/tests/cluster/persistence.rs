@@ -53,7 +53,7 @@ async fn check_and_guard_count_a_claim_on_tmpfs_and_no_temporary_volume() -> Out
                 let has_alarm = checked.stdout.contains("persistent volume");
                 assert_eq!((is_content, has_alarm), (is_kept, !is_kept), "{version}: {checked:?}");
             }
-            let planned = guardian(&["guard", "-n", &ns.name, name, "--dry-run"]).await?;
+            let planned = guardian(&["guard", "-n", &ns.name, name, "--restart", "--dry-run"]).await?;
             let is_refused = planned.stderr.contains("a restart empties");
             assert_eq!((planned.code == Some(0), is_refused), (is_kept, !is_kept), "{planned:?}");
         }

@@ -42,7 +42,7 @@ async fn replaced_in_order(ns: &Namespace, old: &[Pod]) -> Outcome {
 }
 
 async fn guard(ns: &Namespace) -> Outcome<guardian_e2e::Done> {
-    shell_within(".".as_ref(), &format!("guardian guard --yes -n {} app", ns.name), WITHIN).await
+    shell_within(".".as_ref(), &format!("guardian guard --restart --yes -n {} app", ns.name), WITHIN).await
 }
 
 async fn set_type(ns: &Namespace, kind: &str) -> Outcome {

@@ -28,7 +28,7 @@ async fn an_adopted_database_keeps_its_rows_also_when_that_is_undone() -> Outcom
     namespace::not_enabled_within("task-adopt", PAGE_TIME, async |ns| {
         let reader = Reader::new(ns)?;
         reader.start_postgres(&postgres()?).await?;
-        reader.run("guardian guard -n shop postgres --yes").await?;
+        reader.run("guardian guard -n shop postgres --restart --yes").await?;
         for (command, state) in
             [("delete configmap postgres-policy", "Leaving"), ("rollout restart statefulset postgres", "NoPolicy")]
         {

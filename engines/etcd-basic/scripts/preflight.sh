@@ -3,12 +3,10 @@
 set -eu
 . ./client.sh
 . ../../shared/findings.sh
+. ./storage.sh
 
 check_storage() {
-  data_folder=$(setting data-dir ETCD_DATA_DIR | grep . || echo "$(setting name ETCD_NAME | grep . || echo default).etcd")
-  check_volume "The data" "$(server_path "$data_folder")"
-  wal_folder=$(setting wal-dir ETCD_WAL_DIR)
-  if [ -n "$wal_folder" ]; then check_volume "The write-ahead log" "$(server_path "$wal_folder")"; fi
+  check_folders
   if [ "$(setting unsafe-no-fsync ETCD_UNSAFE_NO_FSYNC)" = true ]; then
     warning "etcd runs with unsafe-no-fsync, so a power cut loses acknowledged writes. Remove that setting. [loses-writes]"
   fi

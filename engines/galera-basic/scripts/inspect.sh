@@ -8,6 +8,7 @@ set -u
 . ../../mysql-basic/scripts/shortages.sh
 
 . ../../postgres/scripts/mounts.sh
+. ../../shared/stop-signal.sh
 
 # A member that cannot apply a write, as on a full disk, leaves its cluster, and refuses queries until it restarts.
 case $(sql "show global status like 'wsrep_cluster_status'; show global variables like 'wsrep_provider'; show global variables like 'wsrep_reject_queries'") in
@@ -25,4 +26,5 @@ esac
 folder=$(sql 'select @@datadir') || exit 1
 echo 'ok: The member answers.'
 report_missed_volume "${folder%/}"
+report_stop_signal mysqld mariadbd
 report_shortages

@@ -2,6 +2,7 @@
 # Prints whether this broker has partitions, which a scale-in would take away. Each one is a folder, so this needs no connection.
 set -eu
 . ./server.sh
+. ../../shared/stop-signal.sh
 
 has_partitions() {
   local folder partition
@@ -16,4 +17,5 @@ has_partitions() {
 
 find_server || exit 0
 echo 'ok: Kafka runs.'
+report_stop_signal java
 if has_partitions; then echo 'shard: it has partitions of Kafka'; fi

@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154 # The files of inspect.sh share their variables.
-IDENTITY_NOTE=/guardian/identity
+IDENTITY_NOTE=${GUARDIAN_DIR:-/guardian}/identity
 
 # Prints the UUID of the collection admin.system.version. The first start creates it, an initial sync copies it, and a load leaves it alone.
 # It cannot change while a server that has its data runs, so one login is enough.

@@ -10,10 +10,12 @@ set -eu
 . ../../shared/findings.sh
 . ../../postgres/scripts/mounts.sh
 . ../../shared/lasting.sh
+. ../../shared/stop-signal.sh
+. ../../shared/address.sh
 
 # buildInfo needs a login from 8.1 on, but the program knows its version. It is slow to start, so its answer is noted.
 server_version() {
-  local note=/guardian/mongod-version run noted_run found
+  local note=${GUARDIAN_DIR:-/guardian}/mongod-version run noted_run found
   run=$(name_server_run)
   if ! { read -r noted_run found < $note; } 2> /dev/null || [[ $noted_run != "$run" || -z $found ]]; then
     found=$(mongod --version 2> /dev/null | sed -n 's/^db version v\([0-9.]*\).*/\1/p')
@@ -67,6 +69,16 @@ report_replication() {
   fi
 }
 
+# The next pod has another address, under which the replica set does not know it.
+report_member_name() {
+  local member address
+  member=$(text_field me) || return 0
+  address=$(own_address)
+  if [[ -n $address && ( $member = "$address":* || $member = "[$address]":* ) ]]; then
+    error "This member is registered as $member, the IP address of its pod, so the next pod is no member. Give it its DNS name with rs.reconfig() in the primary: $GUARDIAN_POD.${GUARDIAN_SERVICE:-SERVICE}.$GUARDIAN_NAMESPACE.svc [named-by-address]"
+  fi
+}
+
 # Prints the server's version and folder, the releases that can open its data, and the passwords of the pod that it rejects.
 inspect() {
   require_hello
@@ -77,6 +89,8 @@ inspect() {
   [ -n "$version" ] || echo 'Warning: The version was not checked, because the program mongod is not in the PATH, or fails.' >&2
   printf '%s\n' "folder: ${folder%/}"
   report_missed_volume "${folder%/}"
+  report_stop_signal mongod
+  report_member_name
   has_its_data || return 0
   report_replication | keep_lasting
   report_compatibility

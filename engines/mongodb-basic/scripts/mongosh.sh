@@ -49,7 +49,7 @@ functions='
 run_mongosh() {
   local key_file home=/dev/null status=0
   if [ "${may_write:-true}" = true ]; then
-    home=$(mktemp -d /guardian/mongosh.XXXXXX) || return 1
+    home=$(mktemp -d "${GUARDIAN_DIR:-/guardian}/mongosh.XXXXXX") || return 1
     turn_off_telemetry "$home" || true
   fi
   key_file=$(server_path "$(setting keyFile security.keyFile)")

@@ -38,7 +38,7 @@ use_login() {
 }
 
 # The login that has worked last, so that the server does not log a failed one at each check.
-LOGIN_FILE=/guardian/login
+LOGIN_FILE=${GUARDIAN_DIR:-/guardian}/login
 { [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE && use_login "$login"; } || use_login likely
 
 is_wrong_login() {

@@ -15,6 +15,7 @@ set -u
 . ./upgrades.sh
 
 . ../../postgres/scripts/mounts.sh
+. ../../shared/stop-signal.sh
 
 # MySQL 8.4 turns the plugin mysql_native_password off unless an option asks for it, and 9.0 lacks it. Both upgrade the files first.
 # While the plugin is off, its accounts cannot log in anyway.
@@ -54,6 +55,7 @@ if $is_temporary; then exit 0; fi
 echo "version: $product $version"
 printf '%s\n' "folder: $folder"
 report_missed_volume "$folder"
+report_stop_signal mysqld mariadbd
 report_primaries
 report_old_plugin
 report_options

@@ -4,7 +4,7 @@
 set -eu
 . ./client.sh
 . ./caught-up.sh
-mark=/guardian/rejoin-has-failed
+mark=${GUARDIAN_DIR:-/guardian}/rejoin-has-failed
 if [ -e $mark ]; then patience=3000; else patience=30; fi
 end=$(($(date +%s) + patience))
 until has_caught_up; do

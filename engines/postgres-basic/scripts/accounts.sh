@@ -49,7 +49,7 @@ has_line_break() { [ "$(printf %s "$account_password" | wc -l)" -gt 0 ]; }
 
 connect_as_client() (
   unset PGHOSTADDR PGSERVICE PGOPTIONS
-  LC_ALL=C PGUSER=$account PGPASSWORD=$1 PGDATABASE=$account_database PGPASSFILE=/guardian/no-such-file PGCONNECT_TIMEOUT=3 psql -h "$address" -XAtqwc '' 2>&1
+  LC_ALL=C PGUSER=$account PGPASSWORD=$1 PGDATABASE=$account_database PGPASSFILE=${GUARDIAN_DIR:-/guardian}/no-such-file PGCONNECT_TIMEOUT=3 psql -h "$address" -XAtqwc '' 2>&1
 )
 
 # Prints `accepted`, `rejected`, `trusted`, `forbidden`, `no-database` or `unknown`. The server logs nothing about a client that has no password to give.

@@ -81,7 +81,7 @@ release_for_recovery() {
 # The `init` of postgres-basic@4 and postgres@5 writes only the first line.
 prepare_reserve() {
   folder=$1
-  { printf '%s\n' "$1" measures | tee /guardian/reserve-folder; } > /dev/null 2>&1 || true
+  { printf '%s\n' "$1" measures | tee "${GUARDIAN_DIR:-/guardian}/reserve-folder"; } > /dev/null 2>&1 || true
   reserve=$1/pg_wal/pgsql_tmp_reserve auto_conf=$1/postgresql.auto.conf
   [ -r "$auto_conf" ] || return 0
   if [ -d "$reserve" ] && measure_room "$1"; then

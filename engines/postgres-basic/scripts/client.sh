@@ -38,9 +38,9 @@ use_login() {
 
 use_first_login() {
   # The kind of login that has worked last, so that the server does not log a failed one at each check.
-  LOGIN_FILE=/guardian/login
+  LOGIN_FILE=${GUARDIAN_DIR:-/guardian}/login
   # It has the time at which the server refused all logins of the hooks, until it accepts one again.
-  REFUSAL_FILE=/guardian/login-refused
+  REFUSAL_FILE=${GUARDIAN_DIR:-/guardian}/login-refused
 
   # Immich's image also takes its superuser from DB_USERNAME and DB_PASSWORD. In other images, these variables belong to an application.
   if command -v immich-docker-entrypoint.sh > /dev/null; then is_immich=yes; fi

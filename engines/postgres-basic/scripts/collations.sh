@@ -37,7 +37,7 @@ changed_databases() {
 # The libraries change only with a start of the server. So a good answer is kept until then, and a bad one for five minutes.
 # shellcheck disable=SC2154 # find_server sets it.
 report_collations() {
-  note=/guardian/collations now=$(date +%s) run=$(awk 'NR == 3' "${data_directory-}/postmaster.pid" 2> /dev/null) || true
+  note=${GUARDIAN_DIR:-/guardian}/collations now=$(date +%s) run=$(awk 'NR == 3' "${data_directory-}/postmaster.pid" 2> /dev/null) || true
   if ! { read -r noted_run noted_time changed < $note; } 2> /dev/null || [ "$noted_run" != "$run" ] || { [ -n "$changed" ] && [ $((now - noted_time)) -ge 300 ]; }; then
     changed=$(changed_databases 50 2> /dev/null) || return 0
     changed=$(printf '%s\n' "$changed" | awk 'NR == 1 { names = $0 } NR == 2 { names = names " and others" } END { print names }')

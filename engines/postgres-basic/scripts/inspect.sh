@@ -11,6 +11,8 @@ set -u
 
 . ../../shared/lasting.sh
 
+. ../../shared/stop-signal.sh
+
 . ../../postgres/scripts/mounts.sh
 
 . ../../postgres/scripts/linked-folders.sh
@@ -35,6 +37,7 @@ else
 fi
 echo "folder: $data_directory"
 report_missed_volume "$data_directory"
+report_stop_signal postgres postmaster
 [ -z "${GUARDIAN_VOLUMES:-}" ] || report_linked_folders "$data_directory"
 report_client_logins | awk '!/^ok:/'
 if $can_query; then

@@ -36,8 +36,8 @@ report_largest() {
 report_orphans() {
   recovered=$(sql_quietly "select extract(epoch from backend_start) from pg_stat_activity where backend_type = 'walwriter' and current_setting('is_superuser')::bool
     and not exists (select from pg_prepared_xacts) and backend_start + '1 s' < all (select xact_start from pg_stat_activity where xact_start is not null)") || return 0
-  [ -n "$recovered" ] && [ "$recovered" != "$(cat /guardian/no-orphans 2> /dev/null)" ] || return 0
-  rm -f /guardian/no-orphans
+  [ -n "$recovered" ] && [ "$recovered" != "$(cat "${GUARDIAN_DIR:-/guardian}/no-orphans" 2> /dev/null)" ] || return 0
+  rm -f "${GUARDIAN_DIR:-/guardian}/no-orphans"
   orphans=$(for database in $(largest_databases 5); do
     sql_quietly "select format('warning: A crash has left the file %s with %s, which belongs to no table of the database %s. Standbys have it too. '
         'Run CHECKPOINT in the primary and then in them, and remove it with '
@@ -49,5 +49,5 @@ report_orphans() {
       having sum(size) > least($volume_mib * 5e4, 5e7) and max(modification) <= to_timestamp($recovered) and pg_filenode_relation(1663, number::oid) is null
       order by sum(size) desc limit 1" "$database"
   done) || return 0
-  if [ -n "$orphans" ]; then printf '%s\n' "$orphans"; else { echo "$recovered" | tee /guardian/no-orphans; } > /dev/null 2>&1 || true; fi
+  if [ -n "$orphans" ]; then printf '%s\n' "$orphans"; else { echo "$recovered" | tee "${GUARDIAN_DIR:-/guardian}/no-orphans"; } > /dev/null 2>&1 || true; fi
 }

@@ -21,7 +21,7 @@ account_state() {
 find_outcome() {
   state=$(account_state 2> /dev/null) || state=''
   if [ "$state" = missing ] && ! is_main_account; then outcome=unused; return; fi
-  note=/guardian/client-login-$account_variable now=$(date +%s)
+  note=${GUARDIAN_DIR:-/guardian}/client-login-$account_variable now=$(date +%s)
   key=$(printf '%s\n' "$(head -n 3 "${data_directory-}/postmaster.pid" 2> /dev/null)" "$state" "$account" "$account_password" | sha256sum | cut -c 1-16)
   if { read -r noted_key noted_until outcome < "$note"; } 2> /dev/null && [ "$noted_key" = "$key" ] && [ "$now" -lt "$noted_until" ]; then return; fi
   outcome=$(try_account)

@@ -55,10 +55,10 @@ watch() {
 # Without the verifiers, only a login shows that a password has changed. A finding about collations has to be checked again, too.
 answer_inspect() {
   query 'execute shortages'
-  if [ "$result" = 0 ] && ! has_archive_backlog && ! is_braked && [ "$accounts" = pg_authid ] && read -r _ _ _changed < /guardian/collations && [ -z "$_changed" ]; then
+  if [ "$result" = 0 ] && ! has_archive_backlog && ! is_braked && [ "$accounts" = pg_authid ] && read -r _ _ _changed < "${GUARDIAN_DIR:-/guardian}/collations" && [ -z "$_changed" ]; then
     query 'execute accounts'
     if measure_volume "$data_directory" && is_nearly_full; then result="$result $((free_mib * 50 / volume_mib))"; fi
-    [ -s /guardian/no-orphans ] || result="$result $((free_mib >> 4))"
+    [ -s "${GUARDIAN_DIR:-/guardian}/no-orphans" ] || result="$result $((free_mib >> 4))"
     reply_state "$result"
   else
     leave_to_script

@@ -29,4 +29,4 @@ changed=$(changed_databases all)
 printf '%s\n' "$changed" | while IFS='' read -r database; do repair "$database" < /dev/null; done
 # These versions stand for all databases, so they come last.
 records_database_collations || sql "update pg_collation set collversion = pg_collation_actual_version(oid) where oid in (select oid $OLD_LOCALES)"
-rm -f /guardian/collations
+rm -f "${GUARDIAN_DIR:-/guardian}/collations"

@@ -50,7 +50,7 @@ lift_brake() {
 finish_without_brake() { lift_brake; finish "$1"; }
 
 # shellcheck disable=SC3013 # dash and BusyBox have -nt.
-is_new_database() { $is_early_check && [ "$folder/PG_VERSION" -nt /guardian/reserve-folder ]; }
+is_new_database() { $is_early_check && [ "$folder/PG_VERSION" -nt "${GUARDIAN_DIR:-/guardian}/reserve-folder" ]; }
 
 # On a busy node, the clients of a new database can take that room before the first check. It then gets what is left.
 had_room_at_first_start() {
@@ -129,8 +129,8 @@ Without the guardian, make room and delete the pod, or follow the note in postgr
 # of a pod wait for that program, each until the next one is due.
 await_initdb() {
   [ -n "$prepared" ] && [ ! -d "$prepared/pg_wal/pgsql_tmp_reserve" ] && [ -z "${GUARDIAN_REMOVE_RESERVE:-}" ] || return 0
-  { read -r waits < /guardian/reserve-waits; } 2> /dev/null || waits=0
-  [ "$waits" -lt 6 ] && { echo $((waits + 1)) | tee /guardian/reserve-waits; } > /dev/null 2>&1 || return 0
+  { read -r waits < "${GUARDIAN_DIR:-/guardian}/reserve-waits"; } 2> /dev/null || waits=0
+  [ "$waits" -lt 6 ] && { echo $((waits + 1)) | tee "${GUARDIAN_DIR:-/guardian}/reserve-waits"; } > /dev/null 2>&1 || return 0
   is_early_check=true
   end=$(($(date +%s) + 9))
   until [ -e "$prepared/global/pg_control" ]; do
@@ -141,7 +141,7 @@ await_initdb() {
 
 export PGOPTIONS="${PGOPTIONS:-} -c statement_timeout=3s -c synchronous_commit=local"
 has_changed=false was_braked=false is_early_check=false
-{ read -r prepared < /guardian/reserve-folder; } 2> /dev/null || prepared=''
+{ read -r prepared < "${GUARDIAN_DIR:-/guardian}/reserve-folder"; } 2> /dev/null || prepared=''
 await_initdb
 if find_server; then folder=$data_directory; else folder=${prepared:-${PGDATA:-}}; fi
 measure_room "$folder" || exit 0

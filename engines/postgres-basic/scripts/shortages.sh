@@ -60,8 +60,8 @@ shortages_query() {
 
 # A pod keeps its `init` until its template changes.
 report_old_init() {
-  [ -d "$data_directory/pg_wal/pgsql_tmp_reserve" ] && [ -r /guardian/reserve-folder ] || return 0
-  { read -r _ && read -r _; } < /guardian/reserve-folder ||
+  [ -d "$data_directory/pg_wal/pgsql_tmp_reserve" ] && [ -r "${GUARDIAN_DIR:-/guardian}/reserve-folder" ] || return 0
+  { read -r _ && read -r _; } < "${GUARDIAN_DIR:-/guardian}/reserve-folder" ||
     echo "warning: This pod has the hook init of an earlier policy version, which can delete WAL on a full volume. Restart the pods with \`kubectl -n $GUARDIAN_NAMESPACE rollout restart statefulset ${GUARDIAN_POD%-*}\`. [old-init]"
 }
 

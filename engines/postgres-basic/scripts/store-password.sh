@@ -68,5 +68,5 @@ PGOPTIONS="$PGOPTIONS -c log_min_duration_statement=-1 -c log_min_duration_sampl
 PGOPTIONS="$PGOPTIONS -c pg_stat_statements.track_utility=off -c pgaudit.log=none -c lock_timeout=10s"
 problem=''
 each_account store_account
-rm -f /guardian/client-login-* "$REFUSAL_FILE"
+rm -f "${GUARDIAN_DIR:-/guardian}/client-login-"* "$REFUSAL_FILE"
 [ -z "$problem" ] || fail "$problem"

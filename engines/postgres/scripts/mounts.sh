@@ -44,5 +44,5 @@ report_volume() {
   fi
 }
 
-# Prints a line of `inspect` if the container has a persistent volume, and this folder is on none.
-report_missed_volume() { [ -z "${GUARDIAN_VOLUMES:-}" ] || is_persistent "$1" || report_volume "$1"; }
+# Prints a line of `inspect` if this folder is on no persistent volume.
+report_missed_volume() { [ "${GUARDIAN_VOLUMES-unknown}" = unknown ] || is_persistent "$1" || report_volume "$1"; }

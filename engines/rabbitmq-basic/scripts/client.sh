@@ -25,12 +25,12 @@ cookie_folder() {
     echo "$server_home"
     return
   fi
-  if [ ! -e /guardian/.erlang.cookie ]; then
+  if [ ! -e "${GUARDIAN_DIR:-/guardian}/.erlang.cookie" ]; then
     # `preflight` writes nothing.
     [ "${may_write:-true}" = true ] || return 1
-    (umask 077 && printf %s "$cookie" > "/guardian/cookie.$$" && mv "/guardian/cookie.$$" /guardian/.erlang.cookie) || return 1
+    (umask 077 && printf %s "$cookie" > "${GUARDIAN_DIR:-/guardian}/cookie.$$" && mv "${GUARDIAN_DIR:-/guardian}/cookie.$$" "${GUARDIAN_DIR:-/guardian}/.erlang.cookie") || return 1
   fi
-  echo /guardian
+  echo "${GUARDIAN_DIR:-/guardian}"
 }
 
 # erl_call speaks neither TLS nor IPv6.

@@ -5,7 +5,7 @@
 # replicas, and outlasts the pod.
 INCOMPLETE_KEY=stateful-guardian:load-is-incomplete
 # After a load, this file has the server's run_id, the keys in the dump, and the count of expirations at which all of them are gone.
-LOAD_RECORD=/guardian/redis-last-load
+LOAD_RECORD=${GUARDIAN_DIR:-/guardian}/redis-last-load
 
 # setting NAME prints a setting, and fails if CONFIG is renamed or forbidden.
 setting() { _reply=$(cli config get "$1" 2> /dev/null) && printf '%s\n' "$_reply" | sed -n 2p; }

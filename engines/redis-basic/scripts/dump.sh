@@ -30,7 +30,7 @@ request() {
 
 # Does what `valkey-cli --rdb` does, but names the server's version. The server closes the connection after the file.
 dump_as_replica() {
-  pipes=$(mktemp -d /guardian/dump.XXXXXX)
+  pipes=$(mktemp -d "${GUARDIAN_DIR:-/guardian}/dump.XXXXXX")
   mkfifo "$pipes/requests" "$pipes/replies" "$pipes/copy"
   connect_directly < "$pipes/requests" > "$pipes/replies" &
   connection=$!

@@ -4,10 +4,10 @@
 # KEEPS_DATA is set by a policy that has a key of its own, and that writes a snapshot before each stop.
 
 # Later snapshots and rewrites destroy the evidence, so the first answer is kept: `found`, `nothing`, `outdated`, or the time of a file without keys.
-START_NOTE=/guardian/redis-start
+START_NOTE=${GUARDIAN_DIR:-/guardian}/redis-start
 
 # It exists while a primary has writes that are only in its memory and in its replicas, and has the run and the time of the last snapshot.
-UNSAVED_NOTE=/guardian/redis-unsaved
+UNSAVED_NOTE=${GUARDIAN_DIR:-/guardian}/redis-unsaved
 
 # Prints when each of these files was written, the oldest first.
 times_of() { stat -L -c %Y "$@" 2> /dev/null | sort -n; }

@@ -7,6 +7,7 @@
 . ./slots.sh
 . ./append-only.sh
 . ../../shared/lasting.sh
+. ../../shared/stop-signal.sh
 
 print_facts() {
   _version=$(field valkey_version "$info")
@@ -19,6 +20,7 @@ print_facts() {
   esac
 }
 
+# run_inspection [FUNCTION]: the function prints further findings, which count once they have lasted for a while.
 run_inspection() {
   # The certificate that this pod's own server still shows may have expired, or come from an authority whose file has been replaced.
   case $GUARDIAN_HOOK/$REDIS_CLI in *certificate*/*--tls*) REDIS_CLI="${REDIS_CLI%% --tls*} --insecure --tls${REDIS_CLI#* --tls}";; esac
@@ -34,10 +36,15 @@ run_inspection() {
   identity/*) print_identity;;
   inspect/*)
     print_facts
+    report_stop_signal redis-server valkey-server
+    if saves_nothing; then
+      echo "warning: Redis saves no data, so a restarted primary is empty, and its replicas copy that. Run CONFIG SET appendonly yes, and add that to its configuration. For a cache, write \`cache: true\` into the policy. [not-persistent]"
+    fi
     report_client_logins | sed -n '/^ok:/!p'
     {
       if [ "$(field cluster_enabled "$info")" = 1 ]; then report_slots; fi
       printf '%s\n' "$info" | report_shortages "$folder"
+      [ $# = 0 ] || "$1"
     } | keep_lasting
     [ -z "${KEEPS_DATA:-}" ] || report_missing_append_only_file;;
   *) find_certificate_files; run_certificate_hook;;

@@ -38,7 +38,7 @@ require_writable() {
 create_work_folder() {
   find_data_folder
   for work in "$DATA_FOLDER"/guardian-load.*; do [ -d "/proc/${work##*.}" ] || rm -rf "$work"; done
-  work=$DATA_FOLDER/guardian-load.$$ converter_socket=/guardian/converter.$$.sock converter_pid=''
+  work=$DATA_FOLDER/guardian-load.$$ converter_socket=${GUARDIAN_DIR:-/guardian}/converter.$$.sock converter_pid=''
   trap 'stop_converter; rm -rf "$work" "$converter_socket"' EXIT
   trap 'exit 143' TERM
   rm -rf "$work"

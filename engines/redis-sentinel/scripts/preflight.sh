@@ -15,7 +15,7 @@ check_sentinel() {
     echo "error: Sentinel does not reach this pod in the group $group, so an update would stop here. Check replica-announce-ip, and the log of Sentinel. [unknown-to-sentinel]"
   fi
   if answer=$(sentinel ckquorum "$group" 2>&1); then echo "ok: Enough Sentinels are up for a failover."; else
-    echo "warning: Sentinel cannot replace a crashed primary (${answer%%.*}). If it counts Sentinels of former pods, run SENTINEL RESET $group in one pod after the other. [no-sentinel-quorum]"
+    echo "warning: Sentinel cannot replace a crashed primary (${answer%%.*}). If it counts Sentinels of former pods, the guardian has it forget them. [no-sentinel-quorum]"
   fi
 }
 

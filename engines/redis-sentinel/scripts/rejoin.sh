@@ -4,6 +4,7 @@ set -eu
 . ../../redis/scripts/client.sh
 . ../../redis-basic/scripts/catch-up.sh
 . ./sentinel.sh
+. ./peers.sh
 
 is_known_to_sentinel() {
   # The start script of Sentinel may have written or renamed its configuration since this hook began.
@@ -22,5 +23,16 @@ is_known_to_sentinel() {
 
 is_back() { has_caught_up && is_known_to_sentinel; }
 
+# The Sentinel of the previous pod is still in the lists of the others. The new one needs a few seconds to meet them all.
+forget_previous_sentinel() {
+  for _ in 1 2 3 4 5; do
+    find_live_sentinels
+    [ -n "$(with_dead_entries)" ] || return 0
+    if may_forget; then forget_dead_sentinels; return; fi
+    sleep 2
+  done
+}
+
 wait_for_server
 wait_until is_back
+(forget_previous_sentinel) || echo 'Warning: Some Sentinels still count dead ones. The rule dead-sentinels tries again.' >&2

@@ -110,7 +110,7 @@ find_transports() {
     transports=${HOOK_PORT:-${server_port:-$_plain}}
     [ -n "$tls_folder" ] || return 0
     # A plain attempt at a TLS port leaves an error in the server's log, so `role` notes what has worked.
-    if [ -e /guardian/redis-has-tls ]; then transports="$transports/tls $transports"; else transports="$transports $transports/tls"; fi
+    if [ -e "${GUARDIAN_DIR:-/guardian}/redis-has-tls" ]; then transports="$transports/tls $transports"; else transports="$transports $transports/tls"; fi
   fi
   tls_options=--tls _in=${tls_folder:-.}
   add_tls_file --cacert ca-cert-file "$_in"/ca.* "$_in"/*[Cc][Aa].crt "$_in"/*[Cc][Aa].pem || tls_options="$tls_options --insecure"
@@ -165,7 +165,7 @@ find_connection() {
 }
 
 note_transport() {
-  case ${GUARDIAN_HOOK:-}.$_transport in role.*/tls) [ -e /guardian/redis-has-tls ] || touch /guardian/redis-has-tls 2> /dev/null || true;; esac
+  case ${GUARDIAN_HOOK:-}.$_transport in role.*/tls) [ -e "${GUARDIAN_DIR:-/guardian}/redis-has-tls" ] || touch "${GUARDIAN_DIR:-/guardian}/redis-has-tls" 2> /dev/null || true;; esac
 }
 
 # Sets DATA_FOLDER, unless `with` has. The server works in that folder, but root may not look there in another user's process.

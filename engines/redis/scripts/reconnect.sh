@@ -4,7 +4,7 @@
 
 # adjust_repl_timeout INFO lowers repl-timeout while this replica waits for a TCP connection, and restores it afterwards.
 adjust_repl_timeout() {
-  saved=/guardian/redis-repl-timeout link=''
+  saved=${GUARDIAN_DIR:-/guardian}/redis-repl-timeout link=''
   case $1 in *master_link_status:down*) link=$(cli role | sed -n 4p);; esac
   if [ "$link" = connecting ]; then
     [ -s $saved ] || cli config get repl-timeout | sed -n 2p | grep . > $saved || return 0

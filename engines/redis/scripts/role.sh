@@ -31,15 +31,15 @@ restore_name() {
 
 info=$(cli info)
 # In a pod that is not guarded, `guardian check` runs this script, which must then change nothing.
-if [ -d /guardian ]; then adjust_repl_timeout "$info" > /dev/null 2>&1 || true; fi
+if [ -d "${GUARDIAN_DIR:-/guardian}" ]; then adjust_repl_timeout "$info" > /dev/null 2>&1 || true; fi
 named=$(cli hmget guardian primary epoch)
 # shellcheck disable=SC2086 # It has two words, or none.
 set -- $named
 primary=${1:-} epoch=${2:-0}
-if [ -z "$primary" ] && [ -d /guardian ]; then
+if [ -z "$primary" ] && [ -d "${GUARDIAN_DIR:-/guardian}" ]; then
   case $info in *role:master*connected_slaves:[1-9]*) restore_name;; esac
 fi
-if [ -n "$primary" ] && [ -d /guardian ]; then note_epoch 2> /dev/null || true; fi
+if [ -n "$primary" ] && [ -d "${GUARDIAN_DIR:-/guardian}" ]; then note_epoch 2> /dev/null || true; fi
 case $primary/$info in
 "$GUARDIAN_POD"/*role:master*) echo "primary $epoch";;
 *total_net_repl_input_bytes:[1-9]*role:master*) echo "primary $((epoch + 1))";;

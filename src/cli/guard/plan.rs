@@ -7,7 +7,7 @@ use guardian_core::recognition::recognise;
 use super::protection;
 use crate::ops::guard::{self, Backups, Member, Plan};
 
-pub(super) fn show_with_restart(Plan { named, members, backups, is_enabled }: &Plan, advice_for_git: Option<&str>) {
+pub(super) fn show(Plan { named, members, backups, is_enabled }: &Plan, advice_for_git: Option<&str>, restarts: bool) {
     anstream::println!("\nThe plan:");
     if !is_enabled {
         anstream::println!("  - Enable the namespace {}.", named.namespace);
@@ -20,7 +20,12 @@ pub(super) fn show_with_restart(Plan { named, members, backups, is_enabled }: &P
     }
     for member in members.iter().filter(|member| guard::is_needed(&member.set)) {
         protection::show(member);
-        show_restart(member);
+        if restarts {
+            protection::show_template(member, "With the restart");
+            show_restart(member);
+        } else {
+            show_in_place(member);
+        }
     }
     members.iter().filter(|member| member.relies_on_readiness()).for_each(warn_of_readiness);
     if let Some(obstacle) = recognise(&named.object, &[]).ok().and_then(|found| found.backup_obstacle()) {
@@ -31,7 +36,7 @@ pub(super) fn show_with_restart(Plan { named, members, backups, is_enabled }: &P
     }
 }
 
-pub(super) fn show_without_restart(backups: &Backups) {
+pub(super) fn show_only_backups(backups: &Backups) {
     anstream::println!("The plan:");
     show_backups(backups);
 }
@@ -44,16 +49,35 @@ fn show_new_policy(policy: &Policy) {
     }
 }
 
+fn show_in_place(member: &Member) {
+    let name = member.set.name();
+    anstream::println!("  - Copy the guardian's runner into the running pods of {name}. No pod restarts.");
+    protection::show_template(member, "With your next change of the template, or with --restart");
+    if member.lacks_quota_for_trial {
+        anstream::println!(
+            "    It is not checked whether the nodes can run the guardian's image then: a quota leaves no room for a pod."
+        );
+    } else {
+        anstream::println!("    They then need the guardian's image, which a small pod tries on their nodes now.");
+    }
+    if let Some(loss) = &member.outlook.loss {
+        say!("Warning: {loss}");
+    }
+    if let Some(outage) = &member.outlook.outage {
+        say!("Warning: {outage}");
+    }
+}
+
 fn show_restart(member: &Member) {
     let waits_for = if member.policy.has_hook_for_first_start() { "has caught up" } else { "is ready" };
     let name = member.set.name();
     if member.lacks_quota_for_trial {
         anstream::println!(
-            "  - It is not checked whether the nodes of {name} can run the guardian's image: a quota leaves no room for a pod."
+            "  - A quota leaves no room for the pod that tries the images of {name}, so the restart needs --accept-outage."
         );
-        anstream::println!("    If a restarted pod cannot run it, the change is taken back.");
+        anstream::println!("    If a restarted pod cannot run the guardian's image, the change is taken back.");
     } else {
-        anstream::println!("  - Try the guardian's image on the nodes of {name}, with a small pod.");
+        anstream::println!("  - Try the images of {name} and that of the guardian on its nodes, with a small pod.");
     }
     match member.left.as_slice() {
         [] => anstream::println!("  - Finish the restart of {name}, which has no pod left to restart."),

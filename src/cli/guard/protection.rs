@@ -15,16 +15,31 @@ pub(super) fn show(member: &Member) {
             quantity::size(most)
         );
     }
-    if policy.reserve.is_some() {
-        show_reserve(member);
-    }
-    let has_own_class = set.object.pod_spec().priority_class().is_some();
-    if !has_own_class && let Some(class) = &policy.protect.priority_class_name {
-        anstream::println!("    Its pods get the PriorityClass {class}, if the cluster and its quotas allow that.");
-    }
     anstream::println!("  - From then on, do this without being asked. docs/costs.md has the keys that turn it off.");
     for action in automatic_actions(policy) {
         anstream::println!("    {action}");
+    }
+}
+
+/// Names what the pods get from their template. `when` begins the sentence.
+pub(super) fn show_template(member: &Member, when: &str) {
+    let Member { set, policy, .. } = member;
+    anstream::println!("  - {when}, the pods of {} get the runner from their template, and:", set.name());
+    if policy.hooks.init.is_some() {
+        anstream::println!("    The hook init before each start, which can keep the server from starting.");
+    }
+    if policy.hooks.pre_stop.is_some() {
+        anstream::println!("    The hook preStop before each stop.");
+    }
+    let has_own_class = set.object.pod_spec().priority_class().is_some();
+    if !has_own_class && let Some(class) = &policy.protect.priority_class_name {
+        anstream::println!("    The PriorityClass {class}, if the cluster and its quotas allow that.");
+    }
+    if policy.reserve.is_some() {
+        anstream::println!(
+            "    A reserve of disk space. On a full volume, the server then turns read-only, and its pod is recreated if it has crashed there."
+        );
+        show_reserve(member);
     }
 }
 
@@ -40,22 +55,14 @@ fn automatic_actions(policy: &Policy) -> Vec<String> {
     let hooks = &policy.hooks;
     let fixed = [
         (true, "Refuse a change that would separate the database from its data."),
-        (hooks.init.is_some(), "Run the hook init before each start, which can keep the server from starting."),
         (hooks.rejoin.is_some(), "Let updates and drains wait until each pod has caught up."),
         (policy.protect.disruption_budget, "Keep a PodDisruptionBudget."),
-        (
-            hooks.pre_stop.is_some() || hooks.switchover.is_some(),
-            "Hand the role of a primary over before it stops, where that is possible.",
-        ),
-        (
-            policy.reserve.is_some(),
-            "Make a server with a reserve read-only on a full volume, and recreate its pod if it has crashed there. That ends writing \
-             sessions, and the last rescue admits only local clients.",
-        ),
+        (hooks.switchover.is_some(), "Hand the role of a primary over before it stops, where that is possible."),
     ];
     let applying = fixed.into_iter().filter(|(applies, _)| *applies).map(|(_, action)| action.to_owned());
     let rules = policy.rules.iter().map(|rule| match rule.name.as_str() {
         "renewed-certificate" => "Reload the server when its TLS certificate is renewed.".to_owned(),
+        "dead-sentinels" => "Have the Sentinels forget those of former pods.".to_owned(),
         name => format!("Follow the rule {name}."),
     });
     applying.chain(rules).collect()

@@ -56,7 +56,7 @@ pub(super) fn badge(tone: Tone, word: &str) -> Html {
 /// The state of a StatefulSet.
 pub(super) fn state(set: &SetSummary) -> Html {
     let tone = match set.guard.state {
-        State::Guarded => Tone::Good,
+        State::Guarded | State::InPlace => Tone::Good,
         State::Pending | State::Unguarded | State::AwaitsApproval | State::Leaving => Tone::Wait,
         State::NotApplicable | State::Unreadable => Tone::Bad,
         State::NotEnabled | State::NoPolicy => Tone::Idle,

@@ -40,7 +40,10 @@ pub(super) fn tool(policy: &Policy, name: &str) -> String {
 
 /// Creates the pipe in the order's container, and changes the order so that its program reads it.
 pub(super) async fn open(Runner { set, policy, .. }: &Runner, order: &mut Order) -> Result<Pipe, Failure> {
-    let (path, shell, pod) = (format!("/guardian/input-{}", order.request.run_id), tool(policy, "sh"), order.pod.clone());
+    let folder = order.runner.as_ref().map_or(names::MOUNT_PATH, |place| &place.folder);
+    let path = format!("{folder}/input-{}", order.request.run_id);
+    let shell = tool(policy, "sh");
+    let pod = order.pod.clone();
     order.request.program = reading(&order.request.program, &shell, &path);
     let command = [shell.as_str(), "-c", WRITER, &path, &tool(policy, "")].map(str::to_owned).to_vec();
     let start = async {

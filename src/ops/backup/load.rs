@@ -21,11 +21,11 @@ use super::restic::{Download, Restic};
 use super::step::unless_stopped;
 use super::task::{self, Transcript};
 use super::{fingerprint, input};
-use crate::plumbing::exec::Direct;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::isolation;
 use crate::plumbing::messages::printable;
 use crate::plumbing::runner::{Runner, not_started};
+use crate::plumbing::script::Script;
 use crate::plumbing::set::Set;
 use crate::plumbing::settled::View;
 use crate::plumbing::wait::{self, Found};
@@ -33,7 +33,7 @@ use crate::plumbing::wait::{self, Found};
 /// How long the pods may take to start, or to catch up after `load`.
 const START: Duration = Duration::from_hours(1);
 /// The file with which a built-in `load` marks its pod until it has succeeded.
-const MARK: &str = "/guardian/load-is-incomplete";
+const REMOVE_MARK: &str = r#"PATH=$PATH:/guardian/shell; rm -f "${GUARDIAN_DIR:-/guardian}/load-is-incomplete""#;
 
 /// What is loaded, and how.
 #[derive(Clone, Debug, Default)]
@@ -194,15 +194,8 @@ pub(super) async fn remove_marks(set: &Set) -> Result<(), Failure> {
     let Ok(load) = task::newest(&runner.policy, LOAD) else { return Ok(()) };
     for ordinal in set.view().await?.pods.into_keys() {
         let Ok(Order { pod, container, .. }) = runner.unrecorded(ordinal, &load).await else { continue };
-        let program = Program::Command(vec![input::tool(&runner.policy, "rm"), "-f".to_owned(), MARK.to_owned()]);
-        let remove = Direct {
-            name: "accept",
-            program: &program,
-            container: &container,
-            env: &[].into(),
-            timeout: Duration::from_secs(30),
-        };
-        drop(remove.run(set, &pod, runner.policy.inject.shell.as_ref().map(|_| names::SHELL_PATH)).await);
+        let program = Program::Command(["sh", "-c", REMOVE_MARK].map(str::to_owned).into());
+        drop(set.run(&Script::tool("accept", &program, Some(&container), Duration::from_secs(30)), &pod).await);
     }
     Ok(())
 }

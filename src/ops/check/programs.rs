@@ -1,6 +1,5 @@
 //! Tries the programs of a policy's built-in scripts in running pods. `guardian_core::image_programs` decides.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use guardian_core::finding::Finding;
@@ -9,9 +8,9 @@ use guardian_core::policy::Policy;
 use guardian_objects::Pod;
 
 use super::findings;
-use crate::plumbing::emptied::container;
-use crate::plumbing::exec::{self, Direct, Obstacle};
+use crate::plumbing::exec::{self, Obstacle};
 use crate::plumbing::failure::Failure;
+use crate::plumbing::script::Script;
 use crate::plumbing::set::Set;
 
 /// The probe starts about forty programs, perhaps in a container with little CPU.
@@ -62,9 +61,7 @@ pub(crate) async fn needs_busybox(set: &Set, policy: &Policy) -> Result<bool, Fa
 
 async fn probe(set: &Set, policy: &Policy, needs: &Needs, pod: &Pod) -> Result<Faults, Finding> {
     let name = pod.name();
-    let container = container(set, policy, None);
-    let command = Direct { name: CHECK, program: &needs.probe(), container, env: &BTreeMap::new(), timeout: TIMEOUT };
-    match command.run(set, name, exec::tools(pod)).await {
+    match set.run(&Script::tool(CHECK, &needs.probe(), policy.container.as_deref(), TIMEOUT), name).await {
         Ok(output) => {
             needs.faults_in(&output).ok_or_else(|| Finding::error(CHECK, name, "its answer is incomplete", "check again"))
         }

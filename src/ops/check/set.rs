@@ -4,7 +4,6 @@ mod own_commands;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::time::Duration;
 
 use guardian_core::finding::Finding;
 use guardian_core::image_programs::AFTER_RESTART;
@@ -20,19 +19,17 @@ use super::programs;
 use super::result::{Check, unread};
 use crate::ops::new::stored;
 use crate::plumbing::cluster::Cluster;
-use crate::plumbing::exec::{self, Direct};
+use crate::plumbing::exec;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::in_force;
 use crate::plumbing::manifests;
 use crate::plumbing::preflight;
 use crate::plumbing::schedules;
+use crate::plumbing::script::Script;
 use crate::plumbing::set::Set;
 
 /// The task that tests a policy's assumptions.
 const PREFLIGHT: &str = "preflight";
-
-/// The first connection of an exec takes longer than the timeout of a role that a failover relies on.
-const CONNECTING: Duration = Duration::from_secs(10);
 
 /// What the commands of a policy have found in the pods of a StatefulSet.
 pub(crate) struct Examination {
@@ -162,11 +159,7 @@ impl Subject<'_> {
     async fn roles(&self, pods: &[Pod]) -> (BTreeMap<String, String>, Vec<Finding>) {
         let mut roles = BTreeMap::new();
         let mut checks = Vec::new();
-        let Some(role) = &self.policy.role else { return (roles, checks) };
-        let probe = &role.probe;
-        let timeout = probe.timeout + CONNECTING;
-        let container = self.container(probe.container.as_ref());
-        let command = Direct { name: "role", program: &probe.program, container, env: &role.env, timeout };
+        let Some(command) = Script::role(self.policy) else { return (roles, checks) };
         for pod in pods {
             match self.run("role", pod, &command).await {
                 Ok(output) => {
@@ -205,8 +198,7 @@ impl Subject<'_> {
             let message = format!("policy {} has no task `{PREFLIGHT}`", self.policy.name);
             return vec![Finding::note(PREFLIGHT, "", message, "`guardian drill` tests the whole policy on a copy")];
         };
-        let container = self.container(hook.container.as_ref());
-        let command = Direct { name: PREFLIGHT, program: &hook.program, container, env: &hook.env, timeout: hook.timeout };
+        let command = Script::hook(self.policy, PREFLIGHT, hook);
         let mut checks = Vec::new();
         for pod in pods {
             match preflight::run(self.set, pod, self.policy, &command).await {
@@ -227,9 +219,9 @@ impl Subject<'_> {
     }
 
     /// Runs a command in a pod, and returns its output.
-    async fn run(&self, check: &'static str, pod: &Pod, command: &Direct<'_>) -> Result<String, Finding> {
+    async fn run(&self, check: &'static str, pod: &Pod, command: &Script<'_>) -> Result<String, Finding> {
         let name = pod.name();
-        let output = command.run(self.set, name, exec::tools(pod)).await;
+        let output = self.set.run(command, name).await;
         output.map_err(|error| {
             if self.waits_for_busybox(pod, &error) {
                 return cannot_run_yet(check, pod);

@@ -9,14 +9,14 @@ use guardian_core::request::first_restart;
 use guardian_objects::StatefulSet;
 use serde_json::{Value, json};
 
+use crate::ops::check;
 use crate::ops::new::stored;
-use crate::ops::{check, guard};
 use crate::plumbing::cluster::{Cluster, call};
 use crate::plumbing::emptied::{self, Outlook};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::set::Set;
 use crate::plumbing::wait::{Found, Wait};
-use crate::plumbing::{removal, restart};
+use crate::plumbing::{removal, restart, trial};
 
 /// Each API server notices only after a moment that a namespace is disabled: usually milliseconds, sometimes seconds. Until then, the webhook
 /// restores what is removed.
@@ -49,6 +49,17 @@ pub(crate) async fn outlooks(cluster: &Cluster, namespace: &str, sets: &[Statefu
     Ok(all)
 }
 
+/// Fails if a pod of these StatefulSets would not get the image that it runs now.
+pub(crate) async fn require_images(sets: &[Set]) -> Result<(), Failure> {
+    for set in sets.iter().filter(|set| !first_restart::is_on_delete(&set.object)) {
+        let pods = set.view().await?.pods;
+        let restarted = pods.iter().filter(|(ordinal, _)| first_restart::reaches(&set.object, **ordinal));
+        let restarted = Vec::from_iter(restarted.map(|(_, pod)| pod.name().to_owned()));
+        trial::require_images(set, &restarted, &mut |progress| say!("{progress}")).await?;
+    }
+    Ok(())
+}
+
 /// Restores the user's template, and then the user's partition. In the other order, pods would first restart with the guardian's part.
 pub(crate) async fn eject(cluster: &Cluster, namespace: &str, set: &StatefulSet, accepts_outage: bool) -> Result<(), Failure> {
     let named = Set { cluster: cluster.clone(), namespace: namespace.to_owned(), object: set.clone(), is_dry_run: false };
@@ -56,7 +67,7 @@ pub(crate) async fn eject(cluster: &Cluster, namespace: &str, set: &StatefulSet,
     restore_template(cluster, namespace, set.clone()).await?;
     let end_restart = async || {
         let set = Set::open(cluster, namespace, set.name()).await?;
-        if guard::has_begun(&set) { restart::end(&set, &set.object).await } else { Ok(Found::Done(())) }
+        restart::end(&set, &set.object).await
     };
     let changing = "another writer keeps changing it, so the partition of its first restart stays: try again";
     NOTICED.poll(|_| (), end_restart).await?.or_fail(|_| changing.to_owned())

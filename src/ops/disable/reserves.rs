@@ -9,9 +9,8 @@ use guardian_objects::{Object, StatefulSet, names};
 use crate::ops::check;
 use crate::ops::new::stored;
 use crate::plumbing::cluster::Cluster;
-use crate::plumbing::emptied::container;
-use crate::plumbing::exec::{self, Direct};
 use crate::plumbing::failure::Failure;
+use crate::plumbing::script::Script;
 use crate::plumbing::set::Set;
 
 /// A StatefulSet whose pods may have a reserve.
@@ -109,11 +108,9 @@ impl Reserve {
         }
     }
 
-    async fn run(&self, Poll { probe, env, .. }: &Poll, pod: &str) -> Result<ledger::Reserve, Failure> {
-        let container = container(&self.set, &self.policy, probe.container.as_ref());
-        let command = Direct { name: "reserve", program: &probe.program, container, env, timeout: probe.timeout };
+    async fn run(&self, command: &Poll, pod: &str) -> Result<ledger::Reserve, Failure> {
         let output =
-            command.run(&self.set, pod, exec::tools_of(&self.set, pod).await).await.map_err(|error| error.to_string())?;
+            self.set.run(&Script::poll(&self.policy, "reserve", command), pod).await.map_err(|error| error.to_string())?;
         ledger::Reserve::parse(&output, "").ok_or_else(|| "the command `reserve` has printed no result".into())
     }
 }

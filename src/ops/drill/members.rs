@@ -9,8 +9,9 @@ use guardian_core::role::Claim;
 
 use super::commands;
 use super::copy::Copy;
-use crate::plumbing::exec::{Direct, ExecError};
+use crate::plumbing::exec::ExecError;
 use crate::plumbing::sandbox::Sandbox;
+use crate::plumbing::script::Script;
 use crate::plumbing::set::Set;
 use crate::plumbing::settled::View;
 
@@ -46,9 +47,10 @@ impl<'a> Members<'a> {
         env: &BTreeMap<String, String>,
         timeout: Duration,
     ) -> Result<String, ExecError> {
-        let command =
-            Direct { name, program: &commands::program(name, arguments), container: &self.copy.container, env, timeout };
-        command.run(&self.set, pod, self.copy.variables.tools().as_deref()).await
+        let program = commands::program(name, arguments);
+        let tools = self.copy.variables.tools();
+        let script = Script::tool(name, &program, Some(&self.copy.container), timeout);
+        self.set.run(&Script { env, tools: tools.as_deref(), hook_of: Some(&self.copy.policy), ..script }, pod).await
     }
 
     /// The ordinal of the primary. Without the guardian's labels, the pods are asked. If none has that role, it is the first one.

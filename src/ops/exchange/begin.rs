@@ -62,9 +62,9 @@ pub(crate) async fn look_ahead(set: &Set) -> Result<(), Failure> {
     Ok(set.look_ahead(Operation::Exchange).await.map_err(|why| format!("nothing was changed, because {why}"))?)
 }
 
-/// Fails if the template lacks the guardian's part, or if a command has begun to remove that.
+/// Fails unless the StatefulSet is guarded, and no command has begun to end that.
 pub(crate) fn require_guarded(set: &StatefulSet, namespace: &str) -> Result<(), Failure> {
-    if guard_status::record(set).is_none() || set.annotation(names::INJECT) == Some("false") {
+    if !guard_status::is_guarded(set) || set.annotation(names::INJECT) == Some("false") {
         return Err(not_guarded(namespace, set.name()));
     }
     Ok(())

@@ -1,6 +1,5 @@
 //! A StatefulSet with the policy whose tasks run in it. They run without the runner, so the pods need not be guarded.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use guardian_core::backup::inventory::{DIGESTS_VARIABLE, Inventory, PROPERTIES_VARIABLE};
@@ -11,13 +10,14 @@ use guardian_core::exchange::{DiskUsage, Kind, VolumeStep, migration};
 use guardian_core::ledger::{Exchange, SideName};
 use guardian_core::policy::{Hook, Policy, Program};
 use guardian_core::recognition::recognise;
-use guardian_objects::{Pod, StatefulSet, names};
+use guardian_objects::{Pod, StatefulSet};
 use tokio::io::{AsyncRead, AsyncWrite};
 
 use crate::ops::exchange::begin::container;
 use crate::ops::exchange::worker;
-use crate::plumbing::exec::{Direct, ExecError};
+use crate::plumbing::exec::ExecError;
 use crate::plumbing::failure::Failure;
+use crate::plumbing::script::Script;
 use crate::plumbing::set::Set;
 
 /// How long a short question to a pod may take, including the connection.
@@ -84,10 +84,14 @@ impl Database {
 
     /// The error is a clause with the answer of the pod.
     pub(super) async fn is_primary(&self, pod: &str) -> Result<(), String> {
-        let Some(role) = &self.policy.role else { return Ok(()) };
-        let container = role.probe.container.as_deref().unwrap_or_else(|| self.container());
-        let command = Direct { name: "role", program: &role.probe.program, container, env: &role.env, timeout: QUESTION };
-        match command.run(&self.set, pod, None).await.as_deref().map(|output| output.split_whitespace().next()) {
+        let Some(role) = Script::role(&self.policy) else { return Ok(()) };
+        match self
+            .set
+            .run(&Script { timeout: QUESTION, ..role }, pod)
+            .await
+            .as_deref()
+            .map(|output| output.split_whitespace().next())
+        {
             Ok(Some(role)) if self.policy.is_primary(role) => Ok(()),
             Ok(role) => Err(format!("{pod} has the role {}", role.unwrap_or("none"))),
             Err(error) => Err(format!("{pod} does not tell its role ({error})")),
@@ -165,9 +169,8 @@ impl Database {
     /// A path for a dump: on a volume with these folders of the server, or else among the guardian's files.
     pub(super) async fn file_for_dump(&self, pod: &str, folders: &[String]) -> Result<String, Failure> {
         let mounts = migration::mounts_with(&self.pod(pod).await?, self.container(), folders);
-        let folders = mounts.into_iter().map(|mount| mount.mount_path).chain([names::MOUNT_PATH.to_owned()]).collect();
-        let script =
-            r#"for folder; do if [ -d "$folder" ] && [ -w "$folder" ]; then break; fi; done; printf %s "$folder/.guardian-dump""#;
+        let folders = mounts.into_iter().map(|mount| mount.mount_path).collect();
+        let script = r#"for folder in "$@" "${GUARDIAN_DIR:-/guardian}"; do if [ -d "$folder" ] && [ -w "$folder" ]; then break; fi; done; printf %s "$folder/.guardian-dump""#;
         Ok(self.shell(pod, script, folders, QUESTION).await?)
     }
 
@@ -193,8 +196,7 @@ impl Database {
 
     async fn shell(&self, pod: &str, script: &str, arguments: Vec<String>, timeout: Duration) -> Result<String, ExecError> {
         let program = &Program::Command([["sh", "-c", script, "sh"].map(str::to_owned).to_vec(), arguments].concat());
-        let command = Direct { name: "migrate", program, container: self.container(), env: &BTreeMap::new(), timeout };
-        command.run(&self.set, pod, None).await
+        self.set.run(&Script::tool("migrate", program, Some(self.container()), timeout), pod).await
     }
 }
 
@@ -224,10 +226,8 @@ impl Task<'_> {
         input: Option<&mut (dyn AsyncRead + Unpin)>,
         output: &mut (impl AsyncWrite + Unpin),
     ) -> Result<Vec<String>, ExecError> {
-        let Hook { program, container, env, timeout, .. } = &self.hook;
-        let container = container.as_deref().unwrap_or_else(|| self.database.container());
-        let command = Direct { name: self.name, program, container, env, timeout: *timeout };
-        command.stream(&self.database.set, self.pod, input, output).await
+        let Database { set, policy, .. } = self.database;
+        set.stream(&Script::hook(policy, self.name, &self.hook), self.pod, input, output).await
     }
 
     /// Runs the task, and returns its output and its warnings.

@@ -1,6 +1,5 @@
 //! The pods that a command creates for an exchange. Their names have its ID, and a command that takes over deletes them all.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use guardian_core::exchange::migration::{self, StartFailure};
@@ -12,9 +11,10 @@ use kube::api::LogParams;
 use super::templates::Templates;
 use super::{Driver, QUICKLY, pods};
 use crate::plumbing::cluster::{Cluster, call};
-use crate::plumbing::exec::{Direct, ExecError, has_unknown_outcome};
+use crate::plumbing::exec::{ExecError, has_unknown_outcome};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::{Excerpt, printable};
+use crate::plumbing::script::Script;
 use crate::plumbing::set::Set;
 use crate::plumbing::settled::View;
 use crate::plumbing::wait::{Found, Wait};
@@ -200,8 +200,8 @@ pub(crate) async fn on_volumes(
 ) -> Result<Vec<DiskUsage>, ExecError> {
     let set =
         Set { cluster: cluster.clone(), namespace: namespace.to_owned(), object: StatefulSet::default(), is_dry_run: false };
-    let command = Direct { name: "exchange", program: &Program::Command(words), container, env: &BTreeMap::new(), timeout: STEP };
-    Ok(DiskUsage::parse(&command.run(&set, pod, None).await?))
+    let program = Program::Command(words);
+    Ok(DiskUsage::parse(&set.run(&Script::tool("exchange", &program, Some(container), STEP), pod).await?))
 }
 
 /// Fails if the first pod of a primary's StatefulSet keeps crashing. A replica may do that until its primary runs.

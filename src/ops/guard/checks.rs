@@ -8,29 +8,34 @@ use guardian_objects::names;
 use guardian_objects::quantity::counted;
 
 use super::member::Member;
+use super::progress;
 use super::restart;
 use crate::ops::new::stored;
 use crate::plumbing::emptied;
 use crate::plumbing::failure::Failure;
+use crate::plumbing::leaving::Accepted;
 use crate::plumbing::set::Set;
 use crate::plumbing::wait::{Found, Wait};
 
 /// How long replicas may take to find their restarted primary. By default, Redis tries the former address for a minute.
 const RECONNECTED: Wait = Wait::within(Duration::from_secs(90)).every(Duration::from_secs(2));
 
-/// Finds the pods that have to restart, tests each policy, and asks what the restart does to the data.
-pub(super) async fn before_restart(named: &Set, members: &mut [Member]) -> Result<(), Failure> {
+/// Tests each policy, and asks what a restart would do to the data. With `restarts`, it also finds the pods that have to restart.
+pub(super) async fn before_change(named: &Set, members: &mut [Member], restarts: bool) -> Result<(), Failure> {
     let around = stored::objects(&named.cluster, &named.namespace).await?;
     for member in members {
         let set = &member.set;
-        if restart::is_needed(set)
+        if restarts
+            && progress::is_needed(set)
             && let Some(obstacle) = first_restart::obstacle(&set.object)
         {
             return Err(format!("{obstacle}. Nothing was changed").into());
         }
         let mut left = set.view().await?.pods;
-        left.retain(|ordinal, pod| set.object.ordinals().contains(ordinal) && restart::is_left(set, *ordinal, pod));
-        member.left = left.keys().map(|ordinal| names::pod(set.name(), ordinal)).collect();
+        left.retain(|ordinal, pod| set.object.ordinals().contains(ordinal) && progress::is_left(set, *ordinal, pod));
+        if restarts {
+            member.left = left.keys().map(|ordinal| names::pod(set.name(), ordinal)).collect();
+        }
         member.run_checks().await?;
         let outlook = emptied::outlook(&member.set, Some(&member.policy), &around, |ordinal| left.contains_key(&ordinal)).await?;
         member.set_outlook(outlook);
@@ -45,14 +50,13 @@ pub(super) async fn require_lasting_data(named: &Set, members: &[Member]) -> Res
     for Member { set, policy, .. } in members {
         outlooks.push(emptied::outlook(set, Some(policy), &around, |_| true).await?);
     }
-    emptied::refuse(&outlooks, false)
+    emptied::refuse(&outlooks, Accepted { data_loss: false, outage: true })
 }
 
 /// A restart that has begun goes on in spite of a failed check, because a pod that is restarting fails it. Each step waits for the pods.
-pub(super) fn require_passed(members: &[Member], accepts_loss: bool) -> Result<(), Failure> {
-    emptied::refuse(members.iter().map(|member| &member.outlook), accepts_loss)?;
+pub(super) fn require_passed(members: &[Member]) -> Result<(), Failure> {
     let failed = members.iter().flat_map(Member::failures).count();
-    if failed > 0 && !members.iter().any(|member| restart::has_begun(&member.set)) {
+    if failed > 0 && !members.iter().any(|member| progress::is_under_way(&member.set)) {
         let instead = "To adapt the policy, write it with `guardian new`, apply it, and run this command again";
         return Err(format!("{} failed, so nothing was changed. {instead}", counted(failed, "check")).into());
     }

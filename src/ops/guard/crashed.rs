@@ -4,9 +4,11 @@ use std::time::Duration;
 
 use guardian_core::backup::LOAD;
 use guardian_core::exchange::crash_loop::{advice_to_set_aside, fails_at_start, runs_steadily};
+use guardian_core::request::first_restart;
 use guardian_objects::Pod;
 
 use super::member::Member;
+use super::progress;
 use super::restart;
 use crate::plumbing::emptied::container;
 use crate::plumbing::failure::Failure;
@@ -37,7 +39,7 @@ impl Crashed {
             let view = set.view().await?;
             let server = container(set, policy, None);
             let (steady, down): (Vec<&Pod>, Vec<&Pod>) = view.pods.values().partition(|pod| runs_steadily(pod, server, now()));
-            is_guarded &= !restart::is_needed(set)
+            is_guarded &= !progress::is_needed(set)
                 && view.pods.iter().all(|(ordinal, pod)| !restart::lacks_our_part(&view.set, *ordinal, pod));
             running.push(Vec::from_iter(steady.iter().map(|pod| pod.name().to_owned())));
             let order_in_group = policy.group.as_ref().map(|group| group.order);
@@ -73,8 +75,13 @@ impl Crashed {
         .into())
     }
 
-    pub(super) fn plan(&self) -> String {
-        format!("The database is down, because {}. So all its pods are replaced at once, and none is checked.", self.why)
+    pub(super) fn plan(&self, restarts: bool) -> String {
+        let so = if restarts {
+            "all its pods are replaced at once, and none is checked"
+        } else {
+            "its pods are guarded without a check"
+        };
+        format!("The database is down, because {}. So {so}.", self.why)
     }
 
     pub(super) fn advice(&self, namespace: &str) -> String {
@@ -84,19 +91,15 @@ impl Crashed {
 
 /// Kubernetes replaces no pod that is not ready, so this deletes them.
 pub(super) async fn replace_pods(members: &[Member], report: &mut impl FnMut(&str)) -> Result<(), Failure> {
-    for member in members {
-        if let Some(obstacle) = restart::try_out(member, report).await? {
-            return Err(restart::exclude_after(members, &format!("{obstacle}. No pod was restarted")).await);
-        }
-    }
+    restart::require_runnable(members, true, report).await?;
     for Member { set, .. } in members {
-        restart::until_webhook_writes(set).await?;
+        restart::until_webhook_writes(set, first_restart::begin).await?;
         wait::until(&format!("the new pods of {}", set.name()), REPLACED, async || {
             let view = set.view().await?;
             if view.set.present_revision().is_none() {
                 return Ok(Found::when(false));
             }
-            if restart::has_begun(&set.reread().await?) {
+            if progress::has_begun(&set.reread().await?) {
                 return end(set, &view.set).await.map(|_| Found::when(false));
             }
             let mut old_pods = view.pods.iter().filter(|(ordinal, pod)| restart::lacks_our_part(&view.set, **ordinal, pod));

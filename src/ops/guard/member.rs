@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use guardian_core::policy::Policy;
 use guardian_core::request::restart_order::{self, Rank, ReportedRole};
+use guardian_core::{guard_status, in_place};
+use guardian_objects::names;
 use jiff::SignedDuration;
 
 use crate::ops::check::{self, Check, State};
@@ -69,6 +71,27 @@ impl Member {
     /// The checks that have failed, apart from those that say only that a restart loses data.
     pub(crate) fn failures(&self) -> impl Iterator<Item = &Check> {
         self.checks.iter().filter(|check| check.state == State::Failed && !self.explained.contains(&check.message))
+    }
+
+    /// Why its running pods cannot be guarded without a restart, as a clause.
+    pub(crate) fn obstacle_in_place(&self) -> Option<String> {
+        in_place::obstacle(&self.set.object, &self.policy)
+    }
+
+    /// Whether its pods are neither guarded in place, nor made from a template with the guardian's part.
+    pub(crate) fn is_unguarded(&self) -> bool {
+        let is_excluded = self.set.object.annotation(names::UNGUARDED).is_some();
+        is_excluded || !guard_status::is_guarded(&self.set.object)
+    }
+
+    /// Whether the controller can pace the restart that adds the guardian's part.
+    pub(super) fn is_updated_by_controller(&self) -> bool {
+        let is_guarded_update = self.policy.update.as_ref().is_some_and(|update| !update.recreate);
+        is_guarded_update && self.set.object.strategy_type() != "Recreate" && self.obstacle_in_place().is_none()
+    }
+
+    pub(super) fn has_reported_role(&self, pod: &str) -> bool {
+        self.roles.iter().any(|reported| reported.pod == pod)
     }
 
     /// Whether several pods restart, and no hook says when each has caught up.

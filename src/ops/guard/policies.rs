@@ -87,6 +87,14 @@ fn write(objects: &Objects<'_>, around: &[Object], wishes: Wishes<'_>) -> Result
     Ok((policy::parse(name, &data).map_err(|invalid| invalid.to_string())?, draft.manifest))
 }
 
+/// Approves an existing policy again, because an approval by 0.4.0 does not let it guard running pods.
+pub(super) async fn renew_approval(member: &Member) -> Result<(), Failure> {
+    let Set { cluster, namespace, .. } = &member.set;
+    let stored = approve::policies(cluster, namespace).await?;
+    let in_force: Vec<_> = stored.iter().filter(|stored| stored.digest == member.policy.digest).collect();
+    approve::approve(cluster, namespace, &in_force, false).await.into_iter().try_for_each(|(_, result)| result)
+}
+
 /// Applies the manifest of a member's policy, and approves that policy.
 pub(super) async fn store(member: &Member, manifest: &str) -> Result<(), Failure> {
     let Set { cluster, namespace, .. } = &member.set;

@@ -1,18 +1,17 @@
 //! Runs what the runner in a pod does not take: a check such as a metric, or any command in a pod that is not guarded yet.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use guardian_core::authoring::{Format, Reading};
 use guardian_core::guard_status;
-use guardian_core::lifecycle::command;
-use guardian_core::policy::{Policy, Probe};
-use guardian_objects::{Container, Pod, names};
+use guardian_core::lifecycle::command::{self, Command};
+use guardian_core::policy::Policy;
+use guardian_objects::{Pod, names};
 
-use crate::plumbing::exec::{self, Captured, Direct};
+use crate::plumbing::exec::Captured;
 use crate::plumbing::failure::Failure;
-use crate::plumbing::preflight;
 use crate::plumbing::runner::{Runner, refused};
+use crate::plumbing::script::Script;
 use crate::plumbing::set::Set;
 
 /// A command, and the pod in which it runs.
@@ -20,39 +19,43 @@ pub(crate) struct DirectRun<'r> {
     runner: &'r Runner,
     pub(crate) name: String,
     pod: Pod,
-    probe: Probe,
-    env: BTreeMap<String, String>,
+    what: What<'r>,
     /// What it has to print, if it is a check.
     pub(crate) format: Option<Format<'r>>,
+}
+
+enum What<'r> {
+    Check(Reading<'r>),
+    Hook(Box<Command>),
 }
 
 impl<'r> DirectRun<'r> {
     /// `None` if the runner has to run the command with this name. `is_trial` says that the policy is from a file.
     pub(crate) async fn find(runner: &'r Runner, name: &str, pod: Option<&str>, is_trial: bool) -> Result<Option<Self>, Failure> {
         let Runner { set, policy, .. } = runner;
-        if let Some(Reading { path, format, program, container, env, timeout, on }) = check_named(policy, name) {
-            let probe = Probe { program: program.clone(), container: container.cloned(), timeout };
-            let pod = choose_pod(set, pod, on).await?;
-            return Ok(Some(Self { runner, name: path, pod, probe, env: env.clone(), format: Some(format) }));
+        if let Some(check) = check_named(policy, name) {
+            let pod = choose_pod(set, pod, check.on).await?;
+            return Ok(Some(Self {
+                runner,
+                name: check.path.clone(),
+                pod,
+                format: Some(check.format),
+                what: What::Check(check),
+            }));
         }
-        if !is_trial || guard_status::record(&set.object).is_some() {
+        if !is_trial || guard_status::is_guarded(&set.object) {
             return Ok(None);
         }
-        let command::Command { name, hook } = command::find(policy, name).map_err(refused)?;
+        let command = command::find(policy, name).map_err(refused)?;
         if pod.is_none() && set.object.replicas() > 1 {
             return Err(Failure::usage(format!(
-                "StatefulSet {} is not guarded yet, so name the pod for {name} with --pod",
-                set.name()
+                "StatefulSet {} is not guarded yet, so name the pod for {} with --pod",
+                set.name(),
+                command.name
             )));
         }
         let pod = choose_pod(set, pod, None).await?;
-        let mut env = hook.env;
-        env.extend([
-            ("GUARDIAN_REASON".to_owned(), "Requested".to_owned()),
-            ("GUARDIAN_ABOUT".to_owned(), pod.name().to_owned()),
-        ]);
-        let probe = Probe { program: hook.program, container: hook.container, timeout: hook.timeout };
-        Ok(Some(Self { runner, name, pod, probe, env, format: None }))
+        Ok(Some(Self { runner, name: command.name.clone(), pod, what: What::Hook(Box::new(command)), format: None }))
     }
 
     pub(crate) fn pod_name(&self) -> String {
@@ -61,14 +64,13 @@ impl<'r> DirectRun<'r> {
 
     pub(crate) async fn carry_out(&self, timeout: Option<Duration>) -> Result<Captured, Failure> {
         let Runner { set, policy, .. } = self.runner;
-        let first = || set.object.pod_spec().containers().first().map(Container::name);
-        let container = self.probe.container.as_deref().or(policy.container.as_deref()).or_else(first).unwrap_or_default();
-        let timeout = timeout.unwrap_or(self.probe.timeout);
-        let env = &preflight::with_volumes(&self.env, &self.pod, container);
-        let command = Direct { name: &self.name, program: &self.probe.program, container, env, timeout };
+        let mut script = match &self.what {
+            What::Check(check) => Script::reading(policy, check),
+            What::Hook(command) => Script::hook(policy, &command.name, &command.hook),
+        };
+        script.timeout = timeout.unwrap_or(script.timeout);
         let pod = self.pod.name();
-        let ended = command.capture(set, pod, exec::tools(&self.pod)).await;
-        ended.map_err(|error| format!("{} in pod {pod}: {error}", self.name).into())
+        set.capture(&script, pod).await.map_err(|error| format!("{} in pod {pod}: {error}", self.name).into())
     }
 }
 

@@ -1,6 +1,5 @@
 //! What is special about the task `store-password`. It is refused while a pod has another password than its Secret, and it waits for a busy pod.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use guardian_core::lifecycle::command::{Command, Refused};
@@ -9,9 +8,9 @@ use guardian_core::request::password::{self, Place, STORE_PASSWORD, Secrets, Tem
 use guardian_objects::names;
 use k8s_openapi::api::core::v1::Secret;
 
-use crate::plumbing::exec::{self, Direct};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::runner::Runner;
+use crate::plumbing::script::Script;
 use crate::plumbing::set::Set;
 use crate::plumbing::wait::{self, Found};
 
@@ -67,10 +66,10 @@ pub(super) async fn wait_for_turn(runner: &Runner, command: &Command, ordinals: 
 }
 
 async fn read(set: &Set, pod: &str, template: Template<'_>, path: &str) -> Result<String, Failure> {
-    let (program, env) = (&Program::Command(vec!["cat".to_owned(), path.to_owned()]), &BTreeMap::new());
-    let direct = Direct { name: STORE_PASSWORD, program, container: template.container(), env, timeout: TIMEOUT };
+    let program = Program::Command(vec!["cat".to_owned(), path.to_owned()]);
+    let script = Script::tool(STORE_PASSWORD, &program, Some(template.container()), TIMEOUT);
     // The text of the error may be a part of the output, and so a password.
-    direct.run(set, pod, exec::tools_of(set, pod).await).await.map_err(|_| {
+    set.run(&script, pod).await.map_err(|_| {
         format!("{path} in pod {pod} cannot be read, so its passwords cannot be compared with their Secret. Check that the pod runs, and that you may exec into it").into()
     })
 }

@@ -1,6 +1,5 @@
 //! Runs the read-only commands of a scan in the pods.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::{StreamExt as _, stream};
@@ -9,9 +8,10 @@ use guardian_core::scan::{Answer, Database, Inventory, Questions};
 use guardian_objects::{Pod, StatefulSet};
 
 use crate::plumbing::cluster::Cluster;
-use crate::plumbing::exec::{Direct, ExecError, Obstacle};
+use crate::plumbing::exec::{ExecError, Obstacle};
 use crate::plumbing::messages::Progress;
 use crate::plumbing::preflight;
+use crate::plumbing::script::Script;
 use crate::plumbing::set::Set;
 
 /// How many pods are asked at a time. One that hangs keeps only its own place.
@@ -42,37 +42,29 @@ pub(super) async fn pods(cluster: &Cluster, inventory: &Inventory, databases: &[
     answers
 }
 
-async fn ask(set: &Set, questions: &Questions, pod: &str, shell: Option<&str>) -> Answer {
-    let run = async |name, command: Option<(&Program, &BTreeMap<String, String>)>| {
-        let (program, env) = command?;
-        let direct = Direct { name, program, container: &questions.container, env, timeout: TIMEOUT };
-        Some(direct.run(set, pod, shell).await.map_err(|error| explained(&error)))
-    };
+async fn ask(set: &Set, questions: &Questions, pod: &str, tools: Option<&str>) -> Answer {
+    let in_time = |script| Script { container: Some(&questions.container), timeout: TIMEOUT, tools, ..script };
     let policy = questions.policy.as_ref();
+    let role = async { Some(set.run(&in_time(Script::role(policy?)?), pod).await) };
     let preflight = async {
         let policy = policy?;
-        let task = &policy.tasks.get("preflight")?.hook;
-        let task = Direct {
-            name: "preflight",
-            program: &task.program,
-            container: &questions.container,
-            env: &task.env,
-            timeout: TIMEOUT,
-        };
+        let task = in_time(Script::hook(policy, "preflight", &policy.tasks.get("preflight")?.hook));
         // The caller may be allowed only to list pods.
-        let output = match set.cluster.read::<Pod>(&set.namespace, pod).await {
+        Some(match set.cluster.read::<Pod>(&set.namespace, pod).await {
             Ok(Some(stored)) => preflight::run(set, &stored, policy, &task).await,
-            _ => task.run(set, pod, shell).await,
-        };
-        Some(output.map_err(|error| explained(&error)))
+            _ => set.run(&task, pod).await,
+        })
     };
-    let df = [format!("{}df", shell.map(|folder| format!("{folder}/")).unwrap_or_default()), "-P".to_owned()];
-    let (df, no_variables) = (Program::Command([df.as_slice(), &questions.folders].concat()), BTreeMap::new());
-    let (role, preflight, disks) = tokio::join!(
-        run("role", policy.and_then(|policy| policy.role.as_ref()).map(|role| (&role.probe.program, &role.env))),
-        preflight,
-        run("disks", (!questions.folders.is_empty()).then_some((&df, &no_variables))),
-    );
+    let df = [format!("{}df", tools.map(|folder| format!("{folder}/")).unwrap_or_default()), "-P".to_owned()];
+    let df = Program::Command([df.as_slice(), &questions.folders].concat());
+    let disks = async {
+        if questions.folders.is_empty() {
+            return None;
+        }
+        Some(set.run(&Script { tools, ..Script::tool("disks", &df, Some(&questions.container), TIMEOUT) }, pod).await)
+    };
+    let (role, preflight, disks) = tokio::join!(role, preflight, disks);
+    let [role, preflight, disks] = [role, preflight, disks].map(|answer| Some(answer?.map_err(|error| explained(&error))));
     Answer { pod: pod.to_owned(), role, preflight, disks }
 }
 

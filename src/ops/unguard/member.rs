@@ -5,17 +5,18 @@ use std::time::Duration;
 use futures::future::join_all;
 use guardian_core::admission;
 use guardian_core::exchange::crash_loop::{advice_to_set_aside, crash_loop};
+use guardian_core::in_place;
 use guardian_core::policy::{Policy, Poll};
 use guardian_core::request::first_restart;
 use guardian_core::request::leaving::{self, Dependence};
-use guardian_objects::{CronJob, Object, Pod, Service, names};
+use guardian_objects::{CronJob, Object, Pod, Service};
 
 use crate::ops::backup::schedule;
 use crate::ops::disable::reserves::Reserve;
-use crate::plumbing::emptied::{self, Outlook, container};
-use crate::plumbing::exec::{self, Direct, ExecError};
+use crate::plumbing::emptied::{self, Outlook};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::printable;
+use crate::plumbing::script::Script;
 use crate::plumbing::set::Set;
 use crate::plumbing::wait::{Found, Wait};
 
@@ -57,7 +58,8 @@ impl Member {
         let held = leaving::held_by_partition(&set.object, &pods);
         let has_our_part = !admission::eject(&set.object).is_empty();
         pods.retain(|ordinal, pod| {
-            (has_our_part || pod.label(names::GUARDED).is_some()) && first_restart::reaches(&set.object, *ordinal)
+            let is_outdated = has_our_part && !leaving::returns_to(&set.object, pod);
+            (is_outdated || in_place::has_runner_volume(pod)) && first_restart::reaches(&set.object, *ordinal)
         });
         // What the hooks of a full policy save at a stop is no longer saved afterwards.
         let without_hooks = policy.as_ref().filter(|policy| !policy.prepares_data());
@@ -88,7 +90,11 @@ impl Member {
         !self.cron_jobs.is_empty() || !self.announcements.is_empty()
     }
 
+    /// Pods that were only guarded in place have never had one.
     pub(crate) fn reserve(&self) -> Option<Reserve> {
+        if in_place::is_marked(&self.set.object) && self.left.is_empty() {
+            return None;
+        }
         Reserve::of(&self.set, self.policy.clone()?)
     }
 
@@ -121,18 +127,12 @@ impl Member {
         }
         let mut found = Found::Done(Writes::NoPrimary);
         for pod in pods.values().filter(|pod| writers.iter().any(|writer| writer == pod.name())) {
-            match self.run(policy, writes, pod).await {
-                Ok(()) => return Ok(Found::Done(Writes::Accepted(pod.name().to_owned()))),
+            match self.set.run(&Script::poll(policy, "writes", writes), pod.name()).await {
+                Ok(_) => return Ok(Found::Done(Writes::Accepted(pod.name().to_owned()))),
                 Err(error) => found = Found::Pending(format!("{}: {}", pod.name(), printable(&error.to_string()))),
             }
         }
         Ok(found)
-    }
-
-    async fn run(&self, policy: &Policy, Poll { probe, env, .. }: &Poll, pod: &Pod) -> Result<(), ExecError> {
-        let container = container(&self.set, policy, probe.container.as_ref());
-        let command = Direct { name: "writes", program: &probe.program, container, env, timeout: probe.timeout };
-        command.run(&self.set, pod.name(), exec::tools(pod)).await.map(drop)
     }
 }
 

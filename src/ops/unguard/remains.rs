@@ -70,7 +70,7 @@ pub(super) async fn after_removing_reserve(member: &Member) -> Option<String> {
 }
 
 /// The objects that stay on purpose.
-pub(super) async fn objects(Member { set, policy, .. }: &Member) -> Vec<String> {
+pub(super) async fn objects(Member { set, policy, left, .. }: &Member) -> Vec<String> {
     let name = set.name();
     let in_git = set.object.gitops().map(|tool| format!(" Commit it to Git, so that {tool} keeps it.")).unwrap_or_default();
     let mut all = vec![format!("The annotation `{}: \"false\"` of StatefulSet {name}.{in_git}", names::INJECT)];
@@ -103,7 +103,9 @@ pub(super) async fn objects(Member { set, policy, .. }: &Member) -> Vec<String> 
             "The label and the RoleBinding that enable its namespace for other databases. `{disable}` removes them."
         ));
     }
-    all.push(format!("The earlier revisions of {name}. `kubectl rollout undo` would bring the guardian's part back."));
+    if !left.is_empty() {
+        all.push(format!("The earlier revisions of {name}. `kubectl rollout undo` would bring the guardian's part back."));
+    }
     all
 }
 

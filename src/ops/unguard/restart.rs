@@ -1,7 +1,7 @@
 //! Removes the guardian's part from a template, and restarts the pods one at a time.
 
-use guardian_core::admission;
 use guardian_core::request::{first_restart, leaving};
+use guardian_core::{admission, in_place};
 use guardian_objects::names;
 
 use super::member::Member;
@@ -31,11 +31,16 @@ pub(super) async fn pods(member: &Member, accepts_outage: bool, report: &mut imp
 /// The webhook removes the guardian's part when the template changes. If it is down, this does so.
 async fn begin(set: &Set) -> Result<Found<()>, Failure> {
     let set = set.reread().await?;
-    let has_guarded_pod = set.view().await?.pods.values().any(|pod| pod.label(names::GUARDED).is_some());
+    let pods = set.view().await?.pods;
+    let has_guarded_pod = pods.values().any(in_place::has_runner_volume);
     if admission::eject(&set.object).is_empty() {
         let is_settled = first_restart::unfinished(&set.object).is_some() || !has_guarded_pod;
-        return Ok(Found::when(is_settled || set.merge(&leaving::resume(&set.object)).await?.is_some()));
+        return Ok(Found::when(is_settled || set.merge_as_owner(&set.object, &leaving::resume(&set.object)).await?.is_some()));
     }
-    let Some(changed) = set.merge(&leaving::begin(&set.object, &now().to_string())).await? else { return Ok(Found::when(false)) };
+    let change = match pods.values().find(|pod| leaving::returns_to(&set.object, pod)) {
+        Some(earlier) => leaving::take_back(&set.object, Some(earlier)),
+        None => leaving::begin(&set.object, &now().to_string()),
+    };
+    let Some(changed) = set.merge_as_owner(&set.object, &change).await? else { return Ok(Found::when(false)) };
     eject::restore_template(&set.cluster, &set.namespace, changed).await.map(Found::Done)
 }

@@ -52,7 +52,7 @@ pub(crate) struct Captured {
 
 impl Captured {
     /// Its standard output, or its last line as an error.
-    pub(super) fn success(self) -> Result<String, ExecError> {
+    pub(in crate::plumbing) fn success(self) -> Result<String, ExecError> {
         let stdout = String::from_utf8_lossy(&self.stdout).into_owned();
         if self.code == 0 {
             return Ok(stdout);

@@ -1,7 +1,5 @@
 //! Runs a plain command in an image that has no shell to print the end mark.
 
-use std::collections::BTreeMap;
-
 use guardian_cluster::errors;
 use guardian_cluster::exec::marked::End;
 use guardian_cluster::exec::{Process, Usage};
@@ -14,12 +12,7 @@ use super::{Direct, read_bytes, read_text};
 use crate::plumbing::set::Set;
 
 /// Has the runner run the command and report its end. `None` means that no runner has taken it.
-pub(super) async fn through_runner(
-    command: &Direct<'_>,
-    set: &Set,
-    pod: &str,
-    env: BTreeMap<String, String>,
-) -> Option<Result<Captured, ExecError>> {
+pub(super) async fn through_runner(command: &Direct<'_>, set: &Set, pod: &str) -> Option<Result<Captured, ExecError>> {
     let stored: Pod = set.cluster.read(&set.namespace, pod).await.ok()??;
     stored.spec().container(command.container).mounts().iter().find(|mount| mount.path() == names::MOUNT_PATH)?;
     let request = Request {
@@ -28,7 +21,7 @@ pub(super) async fn through_runner(
         run_id: format!("direct-{:016x}", fastrand::u64(..)),
         hook: "direct".to_owned(),
         program: command.program.clone(),
-        env,
+        env: command.env.clone(),
         timeout_ms: u64::try_from(command.timeout.as_millis()).unwrap_or(u64::MAX).min(MAX_TIMEOUT_MS),
         stream: false,
         raw: false,
@@ -38,7 +31,7 @@ pub(super) async fn through_runner(
         undo_timeout_ms: None,
     };
     let container = command.container.to_owned();
-    let order = Order { namespace: set.namespace.clone(), pod: pod.to_owned(), container, request, held_for: None };
+    let order = Order { namespace: set.namespace.clone(), pod: pod.to_owned(), container, runner: None, request, held_for: None };
     match PodExec::new(set.cluster.client.clone()).run(&order).await {
         Ok(outcome) => of_outcome(command.name, outcome),
         Err(error) if error.is_before_the_request() => Some(Err(failed(errors::chain(&error), false))),

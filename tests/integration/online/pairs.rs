@@ -81,7 +81,8 @@ fn world() -> World {
     world.policy(POLICY);
     let mut set = super::set("db");
     let mounts = json!([{"name": "data", "mountPath": "/var/lib/postgresql"}]);
-    let server = json!({"name": "db", "image": "postgres:15", "volumeMounts": mounts});
+    let env = json!([{"name": "PGDATA", "value": "/var/lib/postgresql/15"}]);
+    let server = json!({"name": "db", "image": "postgres:15", "env": env, "volumeMounts": mounts});
     let spec = json!({"replicas": 2, "template": {"spec": {"containers": [server]}}, "volumeClaimTemplates": [{"metadata": {"name": "data"}}]});
     json_patch::merge(&mut set, &json!({"spec": spec}));
     world.guarded_by(POLICY, &set);

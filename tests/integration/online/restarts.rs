@@ -43,7 +43,7 @@ fn is_enabled(world: &World) -> bool {
 
 #[test]
 fn a_restart_that_empties_a_database_needs_its_own_flag() {
-    for command in [&["guard", "db", "--yes", "--dry-run"][..], &["disable", "shop", "--eject", "--yes"]] {
+    for command in [&["guard", "db", "--restart", "--yes", "--dry-run"][..], &["disable", "shop", "--eject", "--yes"]] {
         let world = world(&interrupted());
         with_data(&world, json!({"emptyDir": {}}));
         let (before, refused) = (world.stored("db"), world.guardian(command));

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use guardian_core::lifecycle;
 use guardian_core::recognition::Footprint;
-use guardian_core::stop::Owner;
+use guardian_core::stop::{Owner, PreStop};
 use guardian_objects::gitops::GitOps;
 use guardian_objects::names;
 use jiff::{SignedDuration, Timestamp};
@@ -31,6 +31,7 @@ pub struct StatefulSet {
     status: SetStatus,
     footprint: Arc<Footprint>,
     gitops: Option<GitOps>,
+    pre_stop: PreStop,
 }
 
 /// What is kept of its fields.
@@ -51,8 +52,9 @@ impl TryFrom<Value> for StatefulSet {
         let whole = guardian_objects::StatefulSet::from_json_ref(&set);
         let footprint = Arc::new(Footprint::of(whole));
         let gitops = whole.gitops();
+        let pre_stop = PreStop::of(whole);
         let Fields { metadata, spec, status } = serde_json::from_value(set)?;
-        Ok(Self { metadata, spec, status, footprint, gitops })
+        Ok(Self { metadata, spec, status, footprint, gitops, pre_stop })
     }
 }
 
@@ -170,7 +172,11 @@ impl StatefulSet {
     /// Drops fields that are never read. Labels stay, because policies select by them.
     pub fn slim(&mut self) {
         let labels = self.metadata.labels.take();
-        keep(&mut self.metadata, &[], &[names::HOLD, names::POLICY, names::INJECT, names::UPDATE, names::UPDATE_WHY]);
+        keep(
+            &mut self.metadata,
+            &[],
+            &[names::HOLD, names::POLICY, names::INJECT, names::IN_PLACE, names::UPDATE, names::UPDATE_WHY],
+        );
         self.metadata.labels = labels;
     }
 
@@ -197,6 +203,16 @@ impl StatefulSet {
     /// Whether the webhook has written something into its template.
     pub fn is_written(&self) -> bool {
         self.spec.template.metadata.is_written
+    }
+
+    /// The policy with which it is marked as guarded in place.
+    pub fn in_place_policy(&self) -> Option<&str> {
+        self.annotations().get(names::IN_PLACE).map(String::as_str)
+    }
+
+    /// Whether its template has the guardian's part, or it is guarded in place.
+    pub fn is_guarded(&self) -> bool {
+        self.is_written() || self.in_place_policy().is_some()
     }
 
     /// What is needed to find out why one of its pods stops. `shuts_down`: whether a user has asked for zero replicas.
@@ -306,7 +322,9 @@ impl StatefulSet {
             service: self.spec.service_name.clone(),
             ordinals: self.ordinals(),
             revision: Some(&self.status.update_revision).filter(|latest| self.is_observed() && !latest.is_empty()).cloned(),
-            guarded: self.is_written(),
+            guarded: self.is_guarded(),
+            in_place: self.in_place_policy().is_some(),
+            pre_stop: self.pre_stop,
             on_delete: strategy.r#type == "OnDelete",
             recreates: strategy.r#type == "Recreate",
             // Without a type, the API server would have set both.

@@ -1,5 +1,6 @@
 //! What the runner in a pod is asked for.
 
+use guardian_core::copied_runners::RunnerPlace;
 use guardian_core::ledger::VolumeSnapshot;
 use guardian_hook::protocol::{Collect, Collected, Program, Request};
 
@@ -12,6 +13,8 @@ pub struct Order {
     pub pod: String,
     /// Container in which it runs.
     pub container: String,
+    /// Where the runner is, if the pod is guarded in place.
+    pub runner: Option<RunnerPlace>,
     /// The request to the runner.
     pub request: Request,
     /// What the command holds the data for; `None` if it ends by itself.
@@ -39,6 +42,8 @@ pub struct Queries {
     pub pod: String,
     /// Container in which they run.
     pub container: String,
+    /// Where the runner is, if the pod is guarded in place.
+    pub runner: Option<RunnerPlace>,
     /// The request to the runner. If it tells the runner to wait for another request, the connection is kept open.
     pub request: Collect,
 }

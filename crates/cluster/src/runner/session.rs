@@ -221,6 +221,8 @@ impl RunnerOutput {
         match outcome {
             Some(outcome) if outcome.run_id == run_id || outcome.run_id.is_empty() => Ok(outcome),
             Some(other) => Err(ExecError::NoOutcome(format!("it answered for run {:?}", other.run_id))),
+            // The folder had the record of this run, if the run has started.
+            None if self.has_vanished() => Ok(Outcome::of(run_id, RunResult::Interrupted)),
             None if self.is_missing() => Ok(Outcome::of(run_id, RunResult::NotFound { what: names::RUNNER.to_owned() })),
             None if self.is_outdated() => {
                 Ok(Outcome::of(run_id, RunResult::NotStarted { message: ExecError::Unsupported.to_string() }))
@@ -243,7 +245,7 @@ impl RunnerOutput {
             Some(why) => Err(ExecError::Refused(lifecycle::refusal(why))),
             None if !is_whole && self.status.status.as_deref() == Some("Success") => Err(ExecError::Cut),
             None if !lines.is_empty() => Ok(()),
-            None if self.is_missing() => Err(ExecError::NoRunner),
+            None if self.is_missing() || self.has_vanished() => Err(ExecError::NoRunner),
             None if self.is_outdated() => Err(ExecError::Unsupported),
             None => Err(ExecError::NoOutcome(self.complaint())),
         }
@@ -259,6 +261,11 @@ impl RunnerOutput {
         let stderr = String::from_utf8_lossy(&self.stderr);
         let is_about_runner = self.stdout.is_empty() && stderr.contains(names::RUNNER);
         says(self.status.message.as_deref().unwrap_or_default()) || is_about_runner && says(&stderr)
+    }
+
+    /// Whether the folder of a copied runner is gone, or belongs to another user.
+    fn has_vanished(&self) -> bool {
+        String::from_utf8_lossy(&self.stderr).contains(super::copy::VANISHED)
     }
 
     /// Whether the runner does not know the command, because it is older than this.

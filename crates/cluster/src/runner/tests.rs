@@ -65,7 +65,7 @@ fn queries(pod: &str, wait_ms: u64) -> Queries {
     };
     let probes = vec![question("role"), question("metrics.clients")];
     let request = Collect { wait_ms, ..Collect::new(format!("uid-{pod}"), probes) };
-    Queries { namespace: "shop".to_owned(), pod: pod.to_owned(), container: "redis".to_owned(), request }
+    Queries { namespace: "shop".to_owned(), pod: pod.to_owned(), container: "redis".to_owned(), runner: None, request }
 }
 
 async fn ask_once(session: &mut Session, queries: &Queries) -> (Vec<String>, Result<Option<RunnerOutput>, ExecError>) {

@@ -6,26 +6,41 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use guardian_cluster::run_hook::identity;
-use guardian_core::lifecycle::{Observed, Pod, members};
+use guardian_core::ledger::State;
+use guardian_core::lifecycle::{Observed, Pod, members, stop_begins};
 use guardian_core::policy::{Collect, Condition, Policy, Probe, Program, Rule};
 use guardian_hook::protocol::MEMBERS;
 use guardian_objects::names;
+use jiff::Timestamp;
 
 use crate::collect::{Container, ContainerQueries, Query, address};
 
 /// The queries for each container of each pod. None if the StatefulSet is on hold. A pod that is being deleted is queried until it is gone.
-/// `has_reserve` says whether the ledger knows of a reserve, which has to be removed if the policy has none.
-pub(crate) fn queries(observed: &Observed, policy: Option<&Policy>, has_reserve: bool) -> BTreeMap<Container, ContainerQueries> {
+pub(crate) fn queries(
+    observed: &Observed,
+    policy: Option<&Policy>,
+    ledger: Option<&State>,
+    now: Timestamp,
+) -> BTreeMap<Container, ContainerQueries> {
     let mut all: BTreeMap<Container, ContainerQueries> = BTreeMap::new();
     let Some(policy) = policy.filter(|_| observed.set.hold.is_none()) else { return all };
     let members = policy.members.then(|| Arc::from(members(observed, policy)));
     let volumes: BTreeSet<&str> = policy.rules.iter().filter_map(Rule::volume).collect();
+    // A reserve has to be removed if the policy no longer has one.
+    let has_reserve = ledger.is_some_and(|state| state.capacity.has_reserve());
     let removal = || has_reserve.then(|| policy.reserve_removal().map(Arc::new)).flatten();
     let reserve = policy.reserve.clone().or_else(removal).filter(|_| observed.set.claim_mounts().next().is_some());
     for (ordinal, pod) in &observed.pods {
         let main = policy.container.as_ref().unwrap_or(&pod.first_container);
         let mut queries = of_pod(policy, pod, members.as_ref());
-        queries.extend(reserve.clone().filter(|poll| poll.on.is_none() || poll.on == pod.role).map(Query::Reserve));
+        // Only the hook `init` can release the reserve of a server that has crashed.
+        if pod.in_place.is_none() {
+            queries.extend(reserve.clone().filter(|poll| poll.on.is_none() || poll.on == pod.role).map(Query::Reserve));
+        }
+        if ledger.and_then(|state| stop_begins(observed, state, *ordinal)).is_some_and(|begins| begins <= now) {
+            queries.extend(policy.stop.clone().map(Query::Stop));
+        }
+        let runner = |words: &[&str]| subcommand(policy, pod, words);
         let capacity = Query::Capacity(runner(&["version"]));
         if !queries.iter().any(|query| query.every() <= capacity.every() && place(policy, pod, query).0 == *main) {
             queries.push(capacity);
@@ -37,10 +52,11 @@ pub(crate) fn queries(observed: &Observed, policy: Option<&Policy>, has_reserve:
             let disk = observed.set.mounts.find(&name, volume).map(|mount| mount.path.clone());
             let is_main = name == *main;
             let persistent_mounts = (name != names::AGENT).then(|| pod.volumes.variable(&name));
-            let container = Container { pod_uid: pod.uid.clone(), name, volume: volume.map(str::to_owned) };
+            let container = Container { pod_uid: pod.uid.clone(), name: name.clone(), volume: volume.map(str::to_owned) };
             let wanted = all.entry(container).or_insert_with(|| ContainerQueries {
                 pod: pod.name.clone(),
                 runs,
+                runner: pod.copied_runner(&name).cloned(),
                 env: identity(observed, "", &pod.name, Some(*ordinal)).into_iter().chain(persistent_mounts).collect(),
                 disk,
                 metered: (is_main && volume.is_none()).then(claims),
@@ -65,7 +81,7 @@ fn absent_metric(rule: &Rule) -> Option<String> {
 fn place(policy: &Policy, pod: &Pod, query: &Query) -> (String, bool, Option<SocketAddr>) {
     let own = policy.container.as_ref().unwrap_or(&pod.first_container);
     let name = query.probe().container.as_ref().unwrap_or(own);
-    let runs = pod.containers.get(name).is_some_and(|status| status.running_since.is_some());
+    let runs = pod.containers.get(name).is_some_and(|status| status.running_since.is_some()) && pod.has_runner(name);
     let agent_runs = pod.agent.filter(|_| policy.collect == Collect::Agent && name == own && is_asked_by_agents(query));
     match agent_runs {
         None => (name.clone(), runs, None),
@@ -88,8 +104,8 @@ fn of_pod(policy: &Policy, pod: &Pod, members: Option<&Arc<str>>) -> Vec<Query> 
     let inspect = policy.inspect.iter().filter(|poll| poll.on.is_none() || poll.on == pod.role);
     let inspect = inspect.map(|poll| Query::Inspect(Arc::clone(poll)));
     let uses = policy.rules.iter().any(|rule| matches!(rule.when, Condition::Usage { volume: None, .. }));
-    let usage = uses.then(|| Query::Usage(runner(&["version"])));
-    let members = members.map(|content| Query::Members(runner(&["put", MEMBERS]), Arc::clone(content)));
+    let usage = uses.then(|| Query::Usage(subcommand(policy, pod, &["version"])));
+    let members = members.map(|content| Query::Members(subcommand(policy, pod, &["put", MEMBERS]), Arc::clone(content)));
     let metrics = metrics.map(|metric| Query::Metric(Arc::clone(metric)));
     role.chain(members).chain(writes).chain(identity).chain(metrics).chain(inspect).chain(usage).collect()
 }
@@ -99,8 +115,10 @@ const fn is_asked_by_agents(query: &Query) -> bool {
     matches!(query, Query::Role(_) | Query::Writes(_) | Query::Metric(_))
 }
 
-/// A subcommand of the runner.
-fn runner(words: &[&str]) -> Probe {
-    let argv = [names::RUNNER].iter().chain(words).map(|word| (*word).to_owned()).collect();
+/// A subcommand of the runner in the policy's container.
+fn subcommand(policy: &Policy, pod: &Pod, words: &[&str]) -> Probe {
+    let copied = pod.copied_runner(policy.container.as_ref().unwrap_or(&pod.first_container));
+    let runner = copied.map_or_else(|| names::RUNNER.to_owned(), |place| format!("{}/guardian-hook", place.folder));
+    let argv = [runner].into_iter().chain(words.iter().map(|word| (*word).to_owned())).collect();
     Probe { program: Program::Command(argv), container: None, timeout: Duration::from_secs(5) }
 }

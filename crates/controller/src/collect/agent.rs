@@ -142,6 +142,7 @@ async fn put(exec: &dyn Exec, agent: &Agent, queries: &Queries) -> Result<(), Ex
         namespace: queries.namespace.clone(),
         pod: queries.pod.clone(),
         container: names::AGENT.to_owned(),
+        runner: None,
         request: Collect::new(pod_uid, vec![probe]),
     };
     let mut written = Err(ExecError::NotTaken("the runner did not report whether they were written".to_owned()));

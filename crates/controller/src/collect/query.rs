@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use guardian_core::copied_runners::RunnerPlace;
 use guardian_core::lifecycle::Mount;
 use guardian_core::metric;
 use guardian_core::policy::{Metric, Monitor, Poll, Probe, Role};
@@ -26,6 +27,8 @@ pub(crate) struct ContainerQueries {
     pub(crate) pod: String,
     /// Whether the container is running. If not, nothing is queried.
     pub(crate) runs: bool,
+    /// Where the runner is, if the pod is guarded in place.
+    pub(crate) runner: Option<RunnerPlace>,
     /// Environment of every command, except for `GUARDIAN_HOOK`.
     pub(crate) env: BTreeMap<String, String>,
     /// Path of the container's data volume, if it has one.
@@ -65,6 +68,8 @@ pub(crate) enum Query {
     Identity(Arc<Poll>),
     Inspect(Arc<Poll>),
     Reserve(Arc<Poll>),
+    /// Not a query: stops the server of a pod that is being deleted.
+    Stop(Arc<Poll>),
     Metric(Arc<Metric>),
     /// The container's resource usage. It comes with every answer, so this is a command that does nothing, for rules that need it when
     /// nothing else is queried.
@@ -92,6 +97,7 @@ impl Query {
             Self::Inspect(_) => "inspect".to_owned(),
             Self::Metric(metric) => format!("metrics.{}", metric.name),
             Self::Reserve(_) => "reserve".to_owned(),
+            Self::Stop(_) => "stop".to_owned(),
             Self::Capacity(_) => "capacity".to_owned(),
             Self::Usage(_) => "usage".to_owned(),
             Self::Members(..) => "members".to_owned(),
@@ -101,7 +107,9 @@ impl Query {
     pub(crate) fn probe(&self) -> &Probe {
         match self {
             Self::Role(role) => &role.probe,
-            Self::Writes(check) | Self::Identity(check) | Self::Inspect(check) | Self::Reserve(check) => &check.probe,
+            Self::Writes(check) | Self::Identity(check) | Self::Inspect(check) | Self::Reserve(check) | Self::Stop(check) => {
+                &check.probe
+            }
             Self::Metric(metric) => &metric.probe,
             Self::Usage(probe) | Self::Capacity(probe) | Self::Members(probe, _) => probe,
         }
@@ -111,7 +119,9 @@ impl Query {
     pub(crate) fn every(&self) -> Duration {
         match self {
             Self::Role(role) => role.every,
-            Self::Writes(check) | Self::Identity(check) | Self::Inspect(check) | Self::Reserve(check) => check.every,
+            Self::Writes(check) | Self::Identity(check) | Self::Inspect(check) | Self::Reserve(check) | Self::Stop(check) => {
+                check.every
+            }
             Self::Metric(metric) => metric.every,
             Self::Usage(_) => USAGE_EVERY,
             Self::Capacity(_) => CAPACITY_EVERY,
@@ -138,7 +148,7 @@ impl Query {
         let mut env = env.clone();
         match self {
             Self::Role(role) => env.extend(role.env.clone()),
-            Self::Writes(check) | Self::Identity(check) | Self::Inspect(check) | Self::Reserve(check) => {
+            Self::Writes(check) | Self::Identity(check) | Self::Inspect(check) | Self::Reserve(check) | Self::Stop(check) => {
                 env.extend(check.env.clone());
             }
             Self::Metric(metric) => env.extend(metric.env.clone()),

@@ -114,8 +114,13 @@ impl Queue {
         let number = self.begun;
         let state = self.containers.get_mut(&key)?;
         let (request, agent) = state.begin(number, kind, &key.1.pod_uid, now);
-        let queries =
-            Queries { namespace: key.0.namespace.clone(), pod: state.wanted.pod.clone(), container: key.1.name.clone(), request };
+        let queries = Queries {
+            namespace: key.0.namespace.clone(),
+            pod: state.wanted.pod.clone(),
+            container: key.1.name.clone(),
+            runner: state.wanted.runner.clone(),
+            request,
+        };
         self.begun += 1;
         if kind == Kind::Background {
             self.next_background = Some(now + BACKGROUND_PACE);

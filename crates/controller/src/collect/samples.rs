@@ -66,6 +66,7 @@ impl Samples {
                 | Query::Inspect(_)
                 | Query::Usage(_)
                 | Query::Reserve(_)
+                | Query::Stop(_)
                 | Query::Capacity(_)
                 | Query::Members(..) => None,
             }));

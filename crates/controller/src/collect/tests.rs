@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use guardian_cluster::runner::Order;
+use guardian_cluster::runner::{Installation, Installed, Removal};
 use guardian_cluster::runner::{OnAnswer, Queries};
 use guardian_core::policy::{Metric, MetricKind, Monitor, Poll, Probe, Role};
 use guardian_core::role::{Fault, RoleReport};
@@ -30,6 +31,14 @@ struct Pods {
 }
 
 impl Exec for Pods {
+    fn install<'a>(&'a self, _: &'a Installation<'_>) -> BoxFuture<'a, Result<Installed, ExecError>> {
+        panic!("the collector copies no runner")
+    }
+
+    fn remove<'a>(&'a self, _: &'a Removal<'_>) -> BoxFuture<'a, Result<(), ExecError>> {
+        panic!("the collector removes no runner")
+    }
+
     fn run<'a>(&'a self, _: &'a Order) -> BoxFuture<'a, Result<Outcome, ExecError>> {
         unreachable!("roles start no hook")
     }
@@ -147,6 +156,7 @@ fn asking(pod: &str, metrics: &[(&str, u64)]) -> ContainerQueries {
     ContainerQueries {
         pod: pod.to_owned(),
         runs: true,
+        runner: None,
         env: BTreeMap::new(),
         disk: None,
         metered: None,

@@ -15,6 +15,7 @@ fn order(n: usize, (hook, minutes, attempt): (&str, u64, u32)) -> Order {
         namespace: "shop".to_owned(),
         pod: format!("redis-{n}"),
         container: "redis".to_owned(),
+        runner: None,
         request: Request {
             version: PROTOCOL,
             pod_uid: n.to_string(),

@@ -86,7 +86,7 @@ pub struct StoredObject {
     pub first: i64,
     /// `spec.selector` of a StatefulSet, as the API server takes it in a query.
     pub selector: String,
-    /// Whether the template of a StatefulSet has the guardian's part.
+    /// Whether the template of a StatefulSet has the guardian's part, or it is guarded in place.
     pub guarded: bool,
     /// The containers of a StatefulSet as JSON, unless it is guarded. They show which database it runs.
     pub unguarded_containers: Option<String>,

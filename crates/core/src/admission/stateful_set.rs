@@ -146,7 +146,8 @@ impl<'r> StatefulSet<'r> {
             members.filter_map(|(key, value)| Some((key.as_str()?.into_owned(), value.as_str()?.into_owned()))).collect()
         };
         let (labels, annotations) = (texts(self.labels()), texts(self.annotations()));
-        let guarded = self.pod_annotations().value_of(names::INJECTED).is_some();
+        let is_in_place = self.annotations().value_of(names::IN_PLACE).is_some();
+        let guarded = is_in_place || self.pod_annotations().value_of(names::INJECTED).is_some();
         let containers = self.at(&["spec", "template", "spec", "containers"]).filter(|_| !guarded);
         StoredObject {
             labels,

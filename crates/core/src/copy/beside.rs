@@ -217,9 +217,8 @@ impl<'a> Beside<'a> {
         own.selector_mut().set(self.selector());
         own.pod_labels_mut().set(&self.labels);
         own.template_mut().or_create().created_mut().remove();
-        if let Some(record) = guard_status::record(self.set) {
-            let policy =
-                if config.contains_key(&*record.policy) { self.names.own(&record.policy) } else { record.policy.into_owned() };
+        if let Some(policy) = guard_status::guarding_policy(self.set) {
+            let policy = if config.contains_key(&*policy) { self.names.own(&policy) } else { policy };
             own.annotations_mut().insert(names::POLICY, &policy);
         }
         Ok(own)
@@ -243,7 +242,7 @@ impl<'a> Beside<'a> {
 /// The names of the ConfigMaps that the pods of a StatefulSet read, and that of its policy.
 #[must_use]
 pub fn config_maps(set: &StatefulSet) -> BTreeSet<String> {
-    let mut wanted: BTreeSet<String> = guard_status::record(set).map(|record| record.policy.into_owned()).into_iter().collect();
+    let mut wanted: BTreeSet<String> = guard_status::guarding_policy(set).into_iter().collect();
     rename_references(&mut set.pod_spec().clone(), &mut |kind, name| {
         wanted.extend((kind == "ConfigMap").then(|| name.clone()));
     });

@@ -96,12 +96,12 @@ pub(super) fn empty_claim(claim: &Claim) -> Claim {
 fn without_owner(mut object: Object) -> Object {
     let mut labels = object.labels();
     labels.retain(|key, _| key == names::POLICY);
-    let record = guard_status::record(object.as_workload());
+    let policy = guard_status::guarding_policy(object.as_workload());
     let metadata = json!({"name": object.name(), "labels": labels, "annotations": {}});
     object.metadata_mut().set(metadata);
     object.status_mut().remove();
-    if let Some(record) = record {
-        object.annotations_mut().insert(names::POLICY, &record.policy);
+    if let Some(policy) = policy {
+        object.annotations_mut().insert(names::POLICY, &policy);
     }
     object
 }

@@ -9,6 +9,7 @@ mod change;
 mod tests;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 pub use change::Change;
 use guardian_hook::protocol::{Installed, SPEC_VARIABLE};
@@ -17,6 +18,8 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::admission::{self, ClusterFacts, Decision, InjectionRecord, Patch, Reason, Review, ReviewError, Settings, Verdict};
+use crate::in_place;
+use crate::policy::Policy;
 
 /// The annotation that `kubectl rollout restart` sets in a template.
 const RESTARTED: &str = "kubectl.kubernetes.io/restartedAt";
@@ -42,6 +45,8 @@ pub struct GuardStatus {
     pub next: Vec<Change>,
     /// Which hook in its template has a known fault that the next template change removes.
     pub harmful_hook: Option<String>,
+    /// Why its running pods cannot be guarded in place, as a clause, if it is [`State::Unguarded`].
+    pub obstacle: Option<String>,
     /// The warnings that its owner gets then.
     pub warnings: Vec<String>,
     /// The StatefulSet after its next template change, without the restart mark.
@@ -60,6 +65,8 @@ pub enum State {
     Guarded,
     /// The next template change writes another revision, or this one in another form.
     Pending,
+    /// The controller guards its running pods. The next template change writes the guardian's part.
+    InPlace,
     /// A policy guards it, but nothing is written: it was admitted before the policy, or while the webhook was down.
     Unguarded,
     /// A policy guards it, but cannot be applied to it.
@@ -156,6 +163,17 @@ pub fn of_new(
     guard(set, set, verdict, facts, namespace)
 }
 
+/// Whether a policy can guard the running pods of a StatefulSet. The webhook has to be willing to write that policy into its template.
+#[must_use]
+pub fn fits_in_place(set: &StatefulSet, policy: Arc<Policy>) -> bool {
+    if in_place::obstacle(set, &policy).is_some() {
+        return false;
+    }
+    let facts = facts(set.namespace(), [(policy.name.clone(), policy)].into());
+    let status = of_stored(set, set.namespace(), &facts, &Settings { image: String::new() });
+    status.is_ok_and(|status| matches!(status.state, State::Unguarded | State::InPlace | State::Guarded | State::Pending))
+}
+
 /// The state of a stored StatefulSet.
 ///
 /// # Errors
@@ -212,6 +230,7 @@ fn guard(
         (Some(_), None, true) => State::NotApplicable,
         (Some(_), Some(_), false) if verdict.reason == Reason::Removed => State::NotApplicable,
         (Some(_), Some(_), false) => State::Pending,
+        (Some(_), None, false) if in_place::is_marked(set) => State::InPlace,
         (Some(_), None, false) => State::Unguarded,
     };
     if let (State::Guarded, Some((name, revision)), Some(record)) = (state, &policy, &mut record) {
@@ -222,8 +241,13 @@ fn guard(
         Some(policy) if state == State::Pending => installed(set).and_then(|installed| policy.harm_in_template(&installed)),
         _ => None,
     };
+    let obstacle = match in_force {
+        Some(policy) if state == State::Unguarded => in_place::obstacle(set, policy),
+        _ => None,
+    };
     Ok(GuardStatus {
         state,
+        obstacle,
         error: String::new(),
         next,
         after: if is_same { object.clone() } else { patched(object, &verdict)? },
@@ -238,6 +262,22 @@ fn guard(
 }
 
 impl GuardStatus {
+    /// What pods that are guarded in place still lack, as the beginning of a sentence.
+    fn missing_in_place(&self) -> String {
+        let named = [
+            ("hooks.init", "the check before each start"),
+            ("hooks.preStop", "preStop"),
+            ("protect.priorityClassName", "the priority"),
+        ];
+        let is_written = |key: &str| self.next.iter().any(|change| change.key == Some(key));
+        let missing = Vec::from_iter(named.into_iter().filter(|(key, _)| is_written(key)).map(|(_, name)| name));
+        match missing.split_last() {
+            None => "They get the runner from their template".to_owned(),
+            Some((only, [])) => format!("They get {only}"),
+            Some((last, others)) => format!("They get {} and {last}", others.join(", ")),
+        }
+    }
+
     /// Why it is in this state, in one sentence for the user.
     #[must_use]
     pub fn because(&self) -> String {
@@ -270,6 +310,7 @@ impl GuardStatus {
                      {next}"
                 ),
             },
+            State::InPlace => format!("its running pods are guarded. {} {next}", self.missing_in_place()),
             State::Unguarded => format!("applied before its policy, or while the webhook was down: it will be guarded {next}"),
             State::NotApplicable => self.warnings.first().cloned().unwrap_or_else(|| "the policy cannot be applied".to_owned()),
             State::AwaitsApproval => self.warnings.first().cloned().unwrap_or_else(|| "its policy is not approved".to_owned()),
@@ -288,6 +329,18 @@ pub fn record(set: &StatefulSet) -> Option<InjectionRecord<'static>> {
     serde_json::from_str(set.template().annotation(names::INJECTED)?).ok()
 }
 
+/// The name of the policy that guards a StatefulSet, through its template or in place.
+#[must_use]
+pub fn guarding_policy(set: &StatefulSet) -> Option<String> {
+    record(set).map(|record| record.policy.into_owned()).or_else(|| set.annotation(names::IN_PLACE).map(str::to_owned))
+}
+
+/// Whether a StatefulSet has the guardian's part in its template, or is guarded in place.
+#[must_use]
+pub fn is_guarded(set: &StatefulSet) -> bool {
+    guarding_policy(set).is_some()
+}
+
 /// The hooks in the template of a guarded StatefulSet.
 fn installed(set: &StatefulSet) -> Option<Installed> {
     let init = set.pod_spec().init_containers().iter().find(|container| container.name() == names::INIT)?;
@@ -302,6 +355,6 @@ fn swap_restart_mark(set: &mut StatefulSet, mark: Option<Value>) -> Option<Value
 
 /// A snapshot with only the policies of one namespace. Every PriorityClass is assumed to exist.
 #[must_use]
-pub fn facts(namespace: &str, policies: BTreeMap<String, std::sync::Arc<crate::policy::Policy>>) -> ClusterFacts {
+pub fn facts(namespace: &str, policies: BTreeMap<String, Arc<Policy>>) -> ClusterFacts {
     ClusterFacts { policies: BTreeMap::from([(namespace.to_owned(), policies)]), ..ClusterFacts::default() }
 }

@@ -12,7 +12,7 @@ impl SetSummary {
         let namespace = &self.namespace.name;
         let name = self.name();
         let back = match self.guard.state {
-            State::Guarded | State::Pending | State::Unreadable => return Vec::new(),
+            State::Guarded | State::Pending | State::InPlace | State::Unreadable => return Vec::new(),
             // An earlier revision of the policy may still be in force.
             State::AwaitsApproval if self.pods.iter().any(|pod| pod.role.is_some()) => return Vec::new(),
             State::NotEnabled => format!("Run `guardian enable {namespace} --approve`"),

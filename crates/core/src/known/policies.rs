@@ -56,6 +56,11 @@ impl Policies {
         Self { facts, problems }
     }
 
+    /// The policy with this name, if it is in force.
+    pub(super) fn in_force(&self, namespace: &str, policy: &str) -> Option<&Policy> {
+        self.facts.policies.get(namespace)?.get(policy).map(AsRef::as_ref)
+    }
+
     /// Says that the policy in force runs a text of an earlier release, and what to do.
     pub(super) fn outdated(&self, namespace: &str, policy: &str) -> Option<Outdated> {
         self.facts.policies.get(namespace)?.get(policy)?.outdated()

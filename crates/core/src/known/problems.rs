@@ -2,6 +2,7 @@
 
 mod hooks;
 mod pods;
+mod restart;
 
 use jiff::{SignedDuration, Timestamp};
 
@@ -40,6 +41,7 @@ impl SetSummary {
         all.extend(self.forgotten_allowance().map(|text| Problem::new(Kind::DataChecksOff, text)));
         all.extend(self.outdated_cron_jobs().map(|text| Problem::new(Kind::CronJobsOutdated, text)));
         all.extend(self.outdated_policy().into_iter().chain(self.harmful_hook()));
+        all.extend(self.emptied_by_restart().into_iter().chain(self.unchecked_start()));
         all.extend(self.overdue_backups(now));
         all.extend(self.ledger_error().map(|error| Problem::quoting(Kind::LedgerUnreadable, error)));
         all.extend(self.missing_guard().into_iter().chain(self.deleted_policy()));
@@ -118,7 +120,7 @@ impl SetSummary {
     fn missing_guard(&self) -> Option<Problem> {
         let facts = match self.guard.state {
             State::AwaitsApproval => "Its policy is not approved, so it has no effect",
-            State::Unguarded => "Its pods have not restarted with its policy",
+            State::Unguarded => "Its policy does not guard its running pods",
             State::NotApplicable => "Its policy cannot be applied to it",
             _ => return None,
         };
@@ -181,7 +183,7 @@ impl SetSummary {
     pub(super) fn first_restart(&self) -> Option<String> {
         let namespace = &self.namespace.name;
         let set = &self.object;
-        let command = if self.is_unguarded { "unguard" } else { "guard" };
+        let command = if self.is_unguarded { "unguard" } else { "guard --restart" };
         let which = if self.is_unguarded { "restart without the guardian" } else { "first restart" };
         self.is_in_first_restart.then(|| {
             let left = match set.replicas().saturating_sub(set.updated_replicas()) {

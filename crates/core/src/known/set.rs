@@ -18,7 +18,8 @@ use crate::backup::postgres::placeholder::Restoring;
 use crate::copy::FirstPod;
 use crate::guard_status::{GuardStatus, State};
 use crate::ledger::{Hold, Record, Snapshot};
-use crate::policy::{Outdated, Remedies, Target};
+use crate::policy::{Outdated, Policy, Remedies, Target};
+use crate::request::emptied::Subject;
 
 /// What `guardian status`, the notifications and the dashboard show of a StatefulSet.
 #[derive(Clone, Debug)]
@@ -45,6 +46,12 @@ pub struct SetSummary {
     pub(super) is_unguarded: bool,
     /// Whether `guardian guard` takes its policy.
     suits_guard: bool,
+    /// Why a restart would empty its database according to its manifest, in a sentence.
+    pub(super) forgets: Option<String>,
+    /// Whether the hook `init` of its policy keeps a primary without data from starting.
+    pub(super) holds_empty_primary: bool,
+    /// Whether its policy puts it into a group with other StatefulSets.
+    pub(super) is_in_group: bool,
     /// Where it has the annotation `allow-data-change` with the tag of one of its images.
     pub(super) allowance: Option<Allowance>,
     /// Whether it has no manager that would refuse restored files.
@@ -123,12 +130,17 @@ impl SetSummary {
         // The rewritten object would take more memory than all the rest.
         Arc::make_mut(&mut guard).after = StatefulSet::default();
         let policy = guard.policy.as_ref().map(|(policy, _)| policy);
+        let in_force = policy.and_then(|policy| policies.in_force(&namespace.name, policy));
+        let must_last = in_force.filter(|policy| !policy.cache && policy.engine().is_some());
         let wants_priority = policy.is_some_and(|policy| policies.has_default_priority(&namespace.name, policy));
         Self {
             takes_restored_files: FirstPod::of(set).map_or(true, |first| first.require_unmanaged().is_ok()),
             lacks_priority: wants_priority && guard.state == State::Guarded && set.pod_spec().priority_class().is_none(),
             is_trial_copy: set.label(names::TRIAL_COPY).is_some(),
             last_logs: BTreeMap::new(),
+            forgets: must_last.and_then(|_| Subject::new(set, &[]).forgets_for_certain()),
+            holds_empty_primary: must_last.is_some_and(Policy::holds_empty_primary),
+            is_in_group: in_force.is_some_and(|policy| policy.group.is_some()),
             role: policy.and_then(|policy| policies.moved_role(&namespace.name, policy)).map(str::to_owned),
             updated: policy.and_then(|policy| policies.updated(&namespace.name, policy)),
             cannot_replace: policy.is_some_and(|policy| policies.cannot_replace(&namespace.name, policy)),
@@ -166,14 +178,19 @@ impl SetSummary {
             return self.guard.because();
         }
         let command = format!("guardian guard -n {} {}", self.namespace.name, self.name());
-        format!(
-            "its pods have not restarted with its policy: the next template change guards them, and `{command}` does so safely"
-        )
+        match &self.guard.obstacle {
+            Some(why) => format!(
+                "its pods are guarded only after a restart, because {why}. The next template change does that, and `{command} --restart` does so safely"
+            ),
+            None => format!(
+                "the controller has not guarded its running pods. If the policy was stored before the guardian's upgrade, run `{command}`"
+            ),
+        }
     }
 
     /// Whether something takes effect with its next template change.
     fn is_pending(&self) -> bool {
-        matches!(self.guard.state, State::Pending | State::Unguarded | State::Leaving)
+        matches!(self.guard.state, State::Pending | State::InPlace | State::Unguarded | State::Leaving)
     }
 
     /// Ready pods and replicas, such as `2/3`.

@@ -153,6 +153,9 @@ pub struct Run {
     pub pod_uid: String,
     /// Container in which it runs.
     pub container: String,
+    /// The runner that takes it, if the pod is guarded in place.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub runner: Option<crate::copied_runners::RunnerPlace>,
     /// 1 for the first one.
     pub attempt: u32,
     /// When it was claimed.

@@ -65,7 +65,11 @@ const RULES: &[Rule] = &[
     Rule { reason: reason::Start::Deleted, applies: |e| e.left().is_some_and(|d| !d.ended) },
     Rule { reason: reason::Start::Unknown, applies: |e| e.of_another_pod() },
     Rule { reason: reason::Start::ScaleOut, applies: |e| e.answered.is_none() && e.container.restarts == 0 && e.scaled_out },
-    Rule { reason: reason::Start::FirstStart, applies: |e| e.answered.is_none() && e.container.restarts == 0 },
+    // A pod that is guarded in place may have restarted long before the guardian came.
+    Rule {
+        reason: reason::Start::FirstStart,
+        applies: |e| e.answered.is_none() && (e.container.restarts == 0 || e.pod.in_place.is_some() && e.pod.ready),
+    },
     Rule { reason: reason::Start::NodeRebooted, applies: |e| e.on_another_boot() },
     Rule { reason: reason::Start::OOMKilled, applies: |e| e.ended("OOMKilled") },
     Rule { reason: reason::Start::LivenessFailed, applies: |e| e.container.last.as_ref().is_some_and(|last| last.by_probe) },

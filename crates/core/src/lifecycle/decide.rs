@@ -15,8 +15,8 @@ use super::scenarios::{
     shutdown, snapshot, start, traffic, update,
 };
 use super::upkeep::{
-    self, backups, budget, capacity, exchange, expansion, inspection, lost_data, pinned, protection, readiness, roles, stuck,
-    switching, topology, writes,
+    self, backups, budget, capacity, exchange, expansion, in_place, inspection, lost_data, pinned, protection, readiness, roles,
+    stop_signal, stuck, switching, topology, writes,
 };
 use crate::exclusion::Operation;
 use crate::ledger::State;
@@ -58,6 +58,8 @@ pub fn decide(observed: &Observed, policy: Option<&Policy>, ledger: &State, now:
     expansion::correct(&view, &mut decision);
     traffic::correct(&view, &mut decision);
     readiness::report(&view, &mut decision);
+    in_place::report(&view, &mut decision);
+    stop_signal::await_turn(&view, &mut decision);
     scale_in::finish(&view, &mut decision);
     decision.upkeep.hand_overs = hand_over::ended(&view);
     let mut locks = ScopeLocks::new(ledger, observed);

@@ -73,6 +73,7 @@ pub use upkeep::budget::budget_name;
 pub(crate) use upkeep::budget::quorum;
 pub use upkeep::members::members;
 pub use upkeep::roles::{joins, last_primary, primary};
+pub use upkeep::stop_signal::stop_begins;
 pub use upkeep::stuck::READ_AGAIN;
 pub use upkeep::update_labels::wrong_update_labels;
 

@@ -46,7 +46,9 @@ pub(super) fn check(policy: &Policy, subject: Subject, objects: &Objects<'_>) ->
                 OF_COMMANDS.contains(&name) || OF_MIGRATIONS.contains(&name) || given_by_controller().any(|other| other == name);
             // A script that several hooks share may ask which one it is.
             let is_meant = exists && (has_default || mentions(program, "GUARDIAN_HOOK"));
-            if is_meant || given.contains(&name) || is_set_elsewhere(program, name, objects) {
+            // Only a pod that is guarded in place has this variable.
+            let is_folder = name == "GUARDIAN_DIR" && has_default;
+            if is_meant || is_folder || given.contains(&name) || is_set_elsewhere(program, name, objects) {
                 continue;
             }
             let likely = || nearest(name.get(PREFIX.len()..)?, given.iter().filter_map(|other| other.strip_prefix(PREFIX)));

@@ -1,7 +1,8 @@
 //! Approvals: contents of policies whose author may run commands in the pods of the namespace.
 //!
 //! They are kept in the ConfigMap [`names::APPROVALS`](guardian_objects::names::APPROVALS) of the guardian's namespace, one key each:
-//! `NAMESPACE.DIGEST`. Only the key counts. Its value says who approved it and when, which is for people and for removing old entries.
+//! `NAMESPACE.DIGEST`. The key approves the content. Its value says who approved it and when, and whether the policy may guard pods
+//! [in place](crate::in_place). An approval by 0.4.0 does not allow that, so an upgrade changes no running pod.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +13,7 @@ use serde::{Deserialize, Serialize};
 /// must not push out the one in force.
 const KEPT: usize = 4;
 /// Maximum bytes of all approvals. A ConfigMap can hold 1 MiB, and contains each key twice: in `data` and in `managedFields`. An approval
-/// usually takes at most twice 150 bytes for the key and 130 for the value, so more than 2,000 of them fit; with names of usual length,
+/// usually takes at most twice 150 bytes for the key and 145 for the value, so more than 2,000 of them fit; with names of usual length,
 /// 3,000.
 const MAX_BYTES: usize = 900 * 1024;
 /// Bytes that `managedFields` adds to a key: `"f:":{},`.
@@ -37,7 +38,11 @@ pub struct Approval {
 
 /// All contents that are approved.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Approvals(BTreeSet<String>);
+pub struct Approvals {
+    keys: BTreeSet<String>,
+    /// The keys of the contents that may guard pods in place.
+    in_place: BTreeSet<String>,
+}
 
 /// There is no room for another approval.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -48,29 +53,40 @@ pub struct Full {
 
 /// The value of a key.
 #[derive(Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 struct Entry {
     policy: String,
     user: String,
     time: Timestamp,
+    #[serde(default)]
+    in_place: bool,
 }
 
 impl Approvals {
     /// From the `data` of the ConfigMap.
     #[must_use]
     pub fn read(data: &BTreeMap<String, String>) -> Self {
-        Self(data.keys().cloned().collect())
+        let allows_in_place = |value: &str| serde_json::from_str::<Entry>(value).is_ok_and(|entry| entry.in_place);
+        let in_place = data.iter().filter(|(_, value)| allows_in_place(value)).map(|(key, _)| key.clone());
+        Self { keys: data.keys().cloned().collect(), in_place: in_place.collect() }
     }
 
     /// The approvals of these contents in one namespace.
     #[must_use]
     pub fn of<'d>(namespace: &str, digests: impl IntoIterator<Item = &'d str>) -> Self {
-        Self(digests.into_iter().map(|digest| key(namespace, digest)).collect())
+        Self { keys: digests.into_iter().map(|digest| key(namespace, digest)).collect(), in_place: BTreeSet::new() }
     }
 
     /// Whether this content of a policy is approved in this namespace.
     #[must_use]
     pub fn contains(&self, namespace: &str, digest: &str) -> bool {
-        self.0.contains(&key(namespace, digest))
+        self.keys.contains(&key(namespace, digest))
+    }
+
+    /// Whether this content of a policy may guard running pods in this namespace.
+    #[must_use]
+    pub fn allows_in_place(&self, namespace: &str, digest: &str) -> bool {
+        self.in_place.contains(&key(namespace, digest))
     }
 }
 
@@ -88,7 +104,7 @@ impl Approval {
     ) -> Result<(), Full> {
         let own = key(&self.namespace, &self.digest);
         let user = self.user.get(..self.user.floor_char_boundary(MAX_USER)).unwrap_or_default().to_owned();
-        let entry = Entry { policy: self.policy.clone(), user, time: now };
+        let entry = Entry { policy: self.policy.clone(), user, time: now, in_place: true };
         let value = serde_json::to_string(&entry).unwrap_or_default(); // cannot fail: only strings and a time are serialised
         data.insert(own.clone(), value);
 
@@ -151,7 +167,7 @@ mod tests {
     fn an_approval_is_one_of_its_namespace_and_content_alone() {
         let mut data = BTreeMap::new();
         approval("shop", "redis", "d1").write(&mut data, at(0), nothing).unwrap();
-        assert_eq!(data["shop.d1"], r#"{"policy":"redis","user":"ann","time":"2027-01-15T08:00:00Z"}"#);
+        assert_eq!(data["shop.d1"], r#"{"policy":"redis","user":"ann","time":"2027-01-15T08:00:00Z","inPlace":true}"#);
         let approvals = Approvals::read(&data);
         for (namespace, digest, approved) in
             [("shop", "d1", true), ("shop", "d2", false), ("shops", "d1", false), ("sho", "p.d1", false), ("", "shop.d1", false)]

@@ -97,17 +97,20 @@ impl Policies {
         concerned
     }
 
-    /// Replaces all approvals, and returns the namespaces in which another revision is in force now.
+    /// Replaces all approvals, and returns the namespaces in which another revision is in force now, or may guard pods in place.
     pub fn approve(&mut self, approvals: Approvals) -> Vec<String> {
-        self.approvals = Some(approvals);
-        let digest = |revisions: &Revisions| revisions.in_force.as_ref().map(|policy| policy.digest.clone());
+        let earlier = self.approvals.replace(approvals);
+        let standing = |namespace: &str, revisions: &Revisions, approvals: Option<&Approvals>| {
+            let digest = revisions.in_force.as_ref()?.digest.clone();
+            Some((approvals.is_some_and(|known| known.allows_in_place(namespace, &digest)), digest))
+        };
         let mut concerned = Vec::new();
         for (namespace, of_namespace) in &mut self.stored {
             let mut changed = false;
             for revisions in of_namespace.values_mut() {
-                let before = digest(revisions);
+                let before = standing(namespace, revisions, earlier.as_ref());
                 revisions.settle(namespace, self.approvals.as_ref());
-                changed |= digest(revisions) != before;
+                changed |= standing(namespace, revisions, self.approvals.as_ref()) != before;
             }
             if changed {
                 concerned.push(namespace.clone());
@@ -120,6 +123,12 @@ impl Policies {
     #[must_use]
     pub fn is_approved(&self, namespace: &str, digest: &str) -> bool {
         self.approvals.as_ref().is_some_and(|known| known.contains(namespace, digest))
+    }
+
+    /// Whether this content of a policy may guard running pods in this namespace.
+    #[must_use]
+    pub fn allows_in_place(&self, namespace: &str, digest: &str) -> bool {
+        self.approvals.as_ref().is_some_and(|known| known.allows_in_place(namespace, digest))
     }
 
     /// Whether a policy with this content is stored or in force in this namespace.

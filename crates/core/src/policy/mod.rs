@@ -144,6 +144,8 @@ pub struct Policy {
     pub inspect: Option<Arc<Poll>>,
     /// The command that holds some disk space back, and releases it when the volume is full.
     pub reserve: Option<Arc<Poll>>,
+    /// The command that stops a server which the signal of Kubernetes does not reach.
+    pub stop: Option<Arc<Poll>>,
     /// The metrics of the application.
     pub metrics: Vec<Arc<Metric>>,
     /// The process that answers these checks without starting their commands.
@@ -214,6 +216,13 @@ impl Policy {
     #[must_use]
     pub fn prepares_data(&self) -> bool {
         self.hooks.init.is_some() && !self.is_basic()
+    }
+
+    /// Whether its hook `init` waits for the controller if the volume is empty, so that a primary cannot start without its data.
+    #[must_use]
+    pub fn holds_empty_primary(&self) -> bool {
+        self.role.is_some()
+            && self.hooks.init.as_ref().is_some_and(|init| init.mentions(&[guardian_hook::protocol::EXIT_IF_EMPTY]))
     }
 
     /// Its name and revision, for the audit trail.

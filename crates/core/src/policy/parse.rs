@@ -144,6 +144,7 @@ impl Check<'_> {
             identity: document.identity.map(|identity| Arc::new(self.poll("identity", identity))),
             inspect: document.inspect.map(|inspect| Arc::new(self.poll("inspect", inspect))),
             reserve: document.reserve.map(|reserve| Arc::new(self.poll("reserve", reserve))),
+            stop: document.stop.map(|stop| Arc::new(self.poll("stop", stop))),
             metrics: self.metrics.clone(),
             monitor: None,
             collect: document.collect.unwrap_or_default(),
@@ -301,6 +302,7 @@ impl Check<'_> {
             own_pre_stop: inject.own_pre_stop,
             shell: inject.shell.map(|image| self.image("inject.shell", image)),
             in_memory: inject.in_memory.unwrap_or_default(),
+            needs_restart: inject.in_place == Some(false),
         }
     }
 

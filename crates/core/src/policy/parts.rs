@@ -102,6 +102,9 @@ pub struct Inject {
     /// Whether the emptyDir of the runner is a tmpfs.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub in_memory: bool,
+    /// Whether the policy forbids copying the runner into running pods.
+    #[serde(skip)]
+    pub needs_restart: bool,
 }
 
 /// The position of the guardian's init containers among the user's.
@@ -177,7 +180,7 @@ pub struct Thresholds {
     pub memory: Option<u64>,
 }
 
-/// A command that the controller runs regularly: the write check, `identity`, `inspect` or `reserve`.
+/// A command that the controller runs regularly: the write check, `identity`, `inspect`, `reserve` or `stop`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Poll {
     /// The command.

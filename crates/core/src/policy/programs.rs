@@ -32,6 +32,14 @@ impl Policy {
         hooks.chain(probes).chain(monitor).filter(|(_, program, _)| self.is_own(program)).collect()
     }
 
+    /// The containers that its hooks, tasks and checks name for themselves.
+    pub(crate) fn named_containers(&self) -> impl Iterator<Item = &str> {
+        let hooks = self.hooks.all().into_iter().filter(|(name, _)| !["init", "preStop"].contains(name)).map(|(_, hook)| hook);
+        let hooks = hooks.chain(self.tasks.values().map(|task| &task.hook)).chain(self.run_by_controller("drain"));
+        let of_checks = self.probes().filter_map(|(_, probe)| probe.container.as_deref());
+        hooks.filter_map(|hook| hook.container.as_deref()).chain(of_checks)
+    }
+
     /// The text of each script that it runs, also in a drill, by the script's name.
     pub(super) fn scripts(&self) -> BTreeMap<&str, &str> {
         let drill = self.drill.iter().flat_map(|drill| drill.commands()).map(|(_, probe)| &probe.program);
@@ -50,8 +58,13 @@ impl Policy {
 
     fn probes(&self) -> impl Iterator<Item = (String, &Probe)> {
         let role = self.role.iter().map(|role| ("role".to_owned(), &role.probe));
-        let polls =
-            [("writes", &self.writes), ("identity", &self.identity), ("inspect", &self.inspect), ("reserve", &self.reserve)];
+        let polls = [
+            ("writes", &self.writes),
+            ("identity", &self.identity),
+            ("inspect", &self.inspect),
+            ("reserve", &self.reserve),
+            ("stop", &self.stop),
+        ];
         let polls = polls.into_iter().filter_map(|(name, poll)| Some((name.to_owned(), &poll.as_ref()?.probe)));
         let metrics = self.metrics.iter().map(|metric| (format!("metrics.{}", metric.name), &metric.probe));
         role.chain(polls).chain(metrics)

@@ -73,6 +73,8 @@ pub(super) struct Document {
     pub(super) inspect: Option<Spanned<Poll>>,
     /// Command that [holds disk space back](running-out.md#a-reserve-in-your-own-policy), and releases it when the volume is full
     pub(super) reserve: Option<Spanned<Poll>>,
+    /// Command that [stops the server](data.md#will-it-come-back) in a pod that is being deleted, if `inspect` has reported `no-stop-signal` there
+    pub(super) stop: Option<Spanned<Poll>>,
     /// Commands that print [metrics](metrics.md) of the database. At most 50
     pub(super) metrics: Option<Vec<Spanned<Metric>>>,
     /// Process that keeps a session with the database, and [answers these checks](metrics.md#a-monitor) without starting their commands
@@ -185,6 +187,8 @@ pub(super) struct Inject {
     pub(super) shell: Option<Spanned<String>>,
     /// Keep the guardian's emptyDir in memory, for nodes that mount other emptyDirs with `noexec`. Its files count for the pod's memory limit
     pub(super) in_memory: Option<bool>,
+    /// With `false`, the controller copies no program into [running pods](how-it-works.md#guarding-in-place), so a basic policy takes effect only with the next template change. Default: true
+    pub(super) in_place: Option<bool>,
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]

@@ -41,6 +41,7 @@ pub(super) const fn facts(hold: Hold) -> &'static str {
         Hold::PolicyInvalid => "The last edit of the policy is invalid, so it has no effect.",
         Hold::PolicyNotApproved => "The last edit of the policy is not approved, so it has no effect.",
         Hold::NoSuchContainer => "The policy names a container that the pods do not have.",
+        Hold::NoRunner => "A pod cannot be guarded until it restarts.",
         Hold::RoleUnknown => "A pod does not report its role.",
         Hold::RoleContested => "Two pods claim the same role, such as that of the primary.",
         Hold::SeparateDatabases => "Two pods are primaries with different data.",

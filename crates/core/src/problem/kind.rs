@@ -100,6 +100,10 @@ kinds! {
     LedgerUnreadable = "ledger-unreadable",
     /// A policy selects the StatefulSet, and does not guard it.
     NotGuarded = "not-guarded",
+    /// The manifests show that a restart of the pods empties the database.
+    RestartEmpties = "restart-empties",
+    /// The pods are guarded in place, so nothing keeps a primary from starting empty and wiping its replicas.
+    StartUnchecked = "start-unchecked",
     /// The API server does not reach the webhook.
     WebhookUnreachable = "webhook-unreachable",
     /// The controller cannot remember all problems, so some are not posted.
@@ -121,7 +125,7 @@ impl Kind {
                 AFTER_REPAIR
             }
             Self::FirstRestart | Self::PodShed | Self::DataChecksOff | Self::CronJobsOutdated | Self::NotGuarded => AFTER_WAIT,
-            Self::PolicyOutdated | Self::HookHarmful => AFTER_WAIT,
+            Self::PolicyOutdated | Self::HookHarmful | Self::RestartEmpties | Self::StartUnchecked => AFTER_WAIT,
             _ => SignedDuration::ZERO,
         })
     }
@@ -211,6 +215,8 @@ impl Kind {
             | Self::CronJobsOutdated => OLD_BACKUP,
             Self::PolicyOutdated => "The database runs, but with faults that the present scripts no longer have.",
             Self::PolicyDeleted => "Writes stop when the present primary restarts.",
+            Self::RestartEmpties => "The database will not survive its next restart.",
+            Self::StartUnchecked => "If the primary loses its volume, it starts empty, and its replicas can copy that.",
             Self::HookHarmful => "The database runs, but the fault can show whenever a pod starts or stops.",
             Self::DataChecksOff => "A change that destroys data would not be refused.",
             Self::NotGuarded | Self::LedgerUnreadable => "The database runs, but the guardian may not act on a failure.",

@@ -14,10 +14,11 @@ const fn rule(name: &'static str, severity: Severity, facts: &'static str, impac
 }
 
 const FILLS: &str = "Writes fail when the volume is full.";
+const EMPTIES: &str = "The database will not survive its next restart.";
 const STALE: &str = "Clients of this replica read old data.";
 const LOCKED_OUT: &str = "Clients that use this password cannot log in.";
 
-const RULES: [Rule; 29] = [
+const RULES: [Rule; 33] = [
     rule("archive-fails", Warning, "`archive_command` fails or hangs, so the server keeps all WAL.", FILLS),
     rule("binary-logs-fill-volume", Warning, "Binary logs fill more than a quarter of the volume.", FILLS),
     rule(
@@ -38,7 +39,26 @@ const RULES: [Rule; 29] = [
         "All or nearly all connections are in use.",
         "New clients may be refused. Those that are connected keep working.",
     ),
-    rule("data-not-on-volume", Critical, "The data is on no PersistentVolume.", "A restart of the pod empties the database."),
+    rule("data-not-on-volume", Critical, "The data is on no PersistentVolume.", EMPTIES),
+    rule("not-persistent", Critical, "The server saves its data in no file.", EMPTIES),
+    rule(
+        "named-by-address",
+        Critical,
+        "A member is registered under the IP address of its pod.",
+        "The member will not survive its next restart, because the next pod has another address.",
+    ),
+    rule(
+        "no-sentinel-quorum",
+        Warning,
+        "Too few Sentinels would be left without the primary's pod.",
+        "Sentinel could not replace a lost primary.",
+    ),
+    rule(
+        "no-stop-signal",
+        Warning,
+        "The stop signal of Kubernetes does not reach the server.",
+        "A restart can kill the server, which then loses what it has not saved.",
+    ),
     rule(
         "maxmemory-nearly-reached",
         Warning,

@@ -84,6 +84,8 @@ impl Subject {
                 ordinals,
                 revision: Some("r1".to_owned()),
                 guarded: true,
+                in_place: false,
+                pre_stop: crate::stop::PreStop::of(set),
                 on_delete,
                 recreates: set.strategy_type() == "Recreate",
                 partition: Some(partition), // the webhook adds it where it is missing

@@ -6,20 +6,23 @@
 //! A restart also applies what has changed since a pod started: its ConfigMaps, and a template that was not rolled out. So the next start is
 //! compared with the running server, by the rules of the webhook.
 //!
+//! An unknown answer is a no: a ready pod of a known database counts as losing its data unless the pod or the manifests show the opposite.
+//!
 //! Only a replica may lose its data, because it copies the primary's again. Whether a primary or a member of an elected cluster gets its
 //! data back depends on the chart's start script. If it comes back empty, its replicas copy that.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use guardian_objects::{self as objects, Container, Mount, Object, PodSpec, PodTemplate, StatefulSet, Volume, named, names};
 
 use crate::draft::{self, Objects, Wishes};
-use crate::finding::{DATA_NOT_ON_VOLUME, NOT_PERSISTENT, Severity, parse_line};
+use crate::finding::{DATA_NOT_ON_VOLUME, Line, NAMED_BY_ADDRESS, NO_STOP_SIGNAL, NOT_PERSISTENT, Severity, parse_line};
 use crate::ledger::Server;
-use crate::persistence::outlives_pod;
+use crate::persistence::{Volumes, outlives_pod};
 use crate::policy::{self, Hook, Logic, Policy};
 use crate::recognition::{self, Arrangement, Launch, Objection, Persistence, Recognised, StoredData, Transition, Unsupported};
+use crate::stop::PreStop;
 
 const PREFLIGHT: &str = "preflight";
 
@@ -49,6 +52,10 @@ pub struct Pod {
     pub name: String,
     /// Whether the command restarts it.
     pub restarts: bool,
+    /// Whether it is ready.
+    pub is_ready: bool,
+    /// What `inspect` has printed. It is empty if the pod could not be asked.
+    pub inspect: String,
     /// Whether it is a primary. `None` if it has not said its role.
     pub is_primary: Option<bool>,
     /// What the [`Question`] has printed. `None` if it could not be asked.
@@ -65,6 +72,19 @@ impl Pod {
     pub fn forgets(&self) -> Option<&str> {
         let mut lines = self.preflight.as_deref()?.lines().filter_map(parse_line);
         lines.find(|line| line.severity != Severity::Ok && is_about_loss(line.rule)).map(|line| line.text)
+    }
+
+    /// The text of the error with this rule, if `inspect` has printed one.
+    fn error_of_inspect(&self, rule: &str) -> Option<&str> {
+        let is_it = |line: &Line<'_>| line.severity == Severity::Error && line.rule == Some(rule);
+        self.inspect.lines().filter_map(parse_line).find(is_it).map(|line| line.text)
+    }
+
+    /// Whether a script has looked at the folder that the server really uses.
+    fn has_seen_its_folder(&self) -> bool {
+        let is_about_folder = |line: Line<'_>| line.severity == Severity::Ok && line.text.contains("volume");
+        let has_named_folder = self.server.as_ref().is_some_and(|server| server.folder.is_some());
+        has_named_folder || self.preflight.iter().flat_map(|output| output.lines()).filter_map(parse_line).any(is_about_folder)
     }
 
     fn as_template(&self) -> PodTemplate {
@@ -89,6 +109,14 @@ impl Pod {
         let mut lines = self.preflight.iter().flat_map(|output| output.lines()).filter_map(parse_line);
         lines.any(|line| line.severity == Severity::Error && !is_about_loss(line.rule))
     }
+}
+
+/// Why a pod that restarts would be no member afterwards, in sentences.
+#[must_use]
+pub fn outage(pods: &[Pod]) -> Option<String> {
+    let of_pod =
+        |pod: &Pod| Some(format!("{} would not come back from a restart. {}", pod.name, pod.error_of_inspect(NAMED_BY_ADDRESS)?));
+    pods.iter().filter(|pod| pod.restarts).find_map(of_pod)
 }
 
 /// The data folder of a pod, if its `spec` shows that.
@@ -139,6 +167,16 @@ impl<'a> Subject<'a> {
         stores_data(found).then(|| self.lacks_volume(found.container).or_else(saves_nothing)).flatten()
     }
 
+    /// Like [`forgets`](Self::forgets), for a caller that has no ConfigMaps. Pods that only copy their data from elsewhere do not count.
+    #[must_use]
+    pub fn forgets_for_certain(&self) -> Option<String> {
+        let found = self.found.as_ref().filter(|found| !found.has_only_replicas() && stores_data(found))?;
+        if self.set.replicas() == 0 {
+            return None;
+        }
+        self.lacks_volume(found.container)
+    }
+
     fn launch(&self) -> Option<Launch<'a>> {
         let found = self.found.as_ref()?;
         Launch::of(found.database, self.set.pod_spec(), found.container, self.around)
@@ -185,12 +223,55 @@ impl<'a> Subject<'a> {
         if !mounts().any(|(_, lasts)| lasts) {
             return Some(format!("The container {} has no PersistentVolume.", server.name()));
         }
-        let of_launch = self.launch().and_then(|launch| launch.folder()).map(|folder| folder.display().to_string());
-        let folder = of_launch.or_else(|| recognition::named_folder(server))?;
+        let folder = self.folder(server)?;
         let above = mounts().filter(|(path, _)| Path::new(&folder).starts_with(path));
         let is_kept = above.max_by_key(|(path, _)| path.components().count()).is_some_and(|(_, lasts)| lasts)
             || mounts().any(|(path, lasts)| lasts && path.starts_with(&folder));
         (!is_kept).then(|| format!("The data folder {folder} is on no PersistentVolume."))
+    }
+
+    /// The data folder, if the manifests leave no doubt about it.
+    fn folder(&self, server: &Container) -> Option<String> {
+        let of_launch = self.launch().and_then(|launch| launch.folder());
+        let folder = of_launch.map(|folder| folder.display().to_string()).or_else(|| recognition::named_folder(server));
+        folder.or_else(|| self.folder_of_etcd())
+    }
+
+    /// The image of etcd has no shell, so only the manifests can show that it keeps its data in its working directory.
+    fn folder_of_etcd(&self) -> Option<String> {
+        let found = self.found.as_ref().filter(|found| found.database.has(Logic::Etcd) && found.settings.is_complete())?;
+        if let Some(named) = found.settings.data_folder(found.database) {
+            return Some(named.to_owned());
+        }
+        let is_named = found.database.description.data_folder_keys.iter().any(|key| found.settings.contains(key));
+        let has_script = found.container.program().is_some_and(|program| !program.ends_with("etcd"));
+        if is_named || has_script {
+            return None;
+        }
+        let usual = recognition::support::default_folder(found.database, found.container, &found.settings)?;
+        Some(format!("{}{}", found.container.working_dir().trim_end_matches('/'), usual.display()))
+    }
+
+    /// Why nothing shows that a ready pod keeps its data.
+    fn doubt(&self, pod: &Pod) -> Option<String> {
+        let found = self.found.as_ref().filter(|found| stores_data(found))?;
+        let template = pod.as_template();
+        let is_kept = |folder: PathBuf| Volumes::of(&pod.spec).keeps(found.container.name(), &folder) == Some(true);
+        let is_shown = pod.has_seen_its_folder()
+            || self.folder(found.container).is_some()
+            || StoredData::with_files(&template, self.around)
+                .and_then(|stored| Some(stored.path()?.to_owned()))
+                .is_some_and(is_kept);
+        (pod.is_ready && !is_shown).then(|| format!("Neither {} nor the manifests show in which folder the data is.", pod.name))
+    }
+
+    /// Why a restart loses the data of this pod, or may do so, in sentences.
+    #[must_use]
+    pub fn cause_of_loss(&self, pod: &Pod) -> Option<String> {
+        let is_killed = || pod.error_of_inspect(NO_STOP_SIGNAL).filter(|_| PreStop::of(self.set) != PreStop::Own);
+        let of_pod = pod.forgets().map(str::to_owned).or_else(|| self.misses_data_of(pod));
+        let of_volumes = of_pod.or_else(|| self.forgets()).or_else(|| pod.hidden_claim());
+        of_volumes.or_else(|| is_killed().map(str::to_owned)).or_else(|| self.doubt(pod))
     }
 
     /// The volume of a mount. `None` if it comes from `volumeClaimTemplates`, which win over a volume of the same name.
@@ -213,11 +294,7 @@ impl<'a> Subject<'a> {
     /// What the restart would lose, in sentences. `pods` are all that exist.
     #[must_use]
     pub fn loss(&self, pods: &[Pod]) -> Option<String> {
-        let of_manifests = self.forgets();
-        let cause = |pod: &Pod| {
-            let of_pod = pod.forgets().map(str::to_owned).or_else(|| self.misses_data_of(pod));
-            of_pod.or_else(|| of_manifests.clone()).or_else(|| pod.hidden_claim())
-        };
+        let cause = |pod: &Pod| self.cause_of_loss(pod);
         let keeps = |pod: &Pod| cause(pod).is_none();
         let has_primary_elsewhere = self.found.as_ref().is_some_and(Recognised::has_only_replicas);
         let has_sound_primary = pods.iter().any(|pod| pod.is_primary == Some(true) && keeps(pod));
@@ -233,7 +310,9 @@ impl<'a> Subject<'a> {
         let set = self.set.name();
         let why = cause(first)?;
         let is_alone = self.set.replicas() <= 1 && recognition::group(self.set, self.around).is_empty();
+        let is_certain = self.doubt(first).as_ref() != Some(&why) && first.error_of_inspect(NO_STOP_SIGNAL) != Some(&why);
         let what = match first.is_primary {
+            _ if !is_certain => format!("a restart may lose data of StatefulSet {set}"),
             _ if is_alone => format!("a restart empties StatefulSet {set}"),
             Some(true) => {
                 format!("a restart empties the primary {}, and its replicas can then copy the empty database", first.name)

@@ -1,4 +1,5 @@
-//! The restart that guards the pods of a running StatefulSet, for `guardian guard`.
+//! A restart that a command paces by itself: that of `guardian unguard`, and that of `guardian guard --restart` if the running pods cannot be
+//! [guarded in place](crate::in_place).
 //!
 //! The controller cannot hold up this restart, because the old pods have no runner. So the command raises the partition above all pods,
 //! and lowers it by one whenever the last pod has rejoined. Each step follows from the StatefulSet and its pods alone, so the command
@@ -83,6 +84,13 @@ pub fn begin(set: &StatefulSet, now: &str) -> Value {
     with_changed_template(set, inclusion(set), Some(now))
 }
 
+/// The merge patch that makes the webhook write into the template, and leaves the restart of the pods to the controller.
+#[must_use]
+pub fn rollout(set: &StatefulSet, now: &str) -> Value {
+    let template = json!({"metadata": {"annotations": {names::RESTARTED_AT: now}}});
+    json!({"metadata": {"resourceVersion": set.resource_version()}, "spec": {"template": template}})
+}
+
 /// The merge patch of a dry run that shows what the webhook would write, also into an excluded StatefulSet. Unlike [`begin`], it meets no
 /// conflict. It removes the template's record, so a record in the result comes from the webhook, and not from the user's manifest.
 #[must_use]
@@ -125,18 +133,35 @@ pub fn on_delete(set: &StatefulSet) -> Value {
     json!({"metadata": metadata, "spec": {"updateStrategy": {"type": "OnDelete", "rollingUpdate": null}}})
 }
 
-/// The merge patch that ends the restart.
+/// The merge patch that ends the restart, and gives the StatefulSet the update strategy that its owner has written.
 #[must_use]
 pub fn end(set: &StatefulSet) -> Value {
     let annotations = json!({names::FIRST_RESTART: null, names::OWN_STRATEGY: null});
     let metadata = json!({"resourceVersion": set.resource_version(), "annotations": annotations});
-    let partition = unfinished(set).unwrap_or_default();
+    let partition = unfinished(set).unwrap_or(set.partition());
     let own_strategy = set.annotation(names::OWN_STRATEGY).and_then(|text| serde_json::from_str::<Value>(text).ok());
-    let Some(mut strategy) = own_strategy.filter(|_| is_on_delete(set)) else {
-        return json!({"metadata": metadata, "spec": spec_with_partition(set, partition)});
+    let mut strategy = match own_strategy {
+        Some(strategy) if is_on_delete(set) => strategy,
+        _ if is_on_delete(set) || is_recreated(set) => return json!({"metadata": metadata, "spec": {}}),
+        _ => json!({}),
     };
-    json_patch::merge(&mut strategy, &json!({"type": "RollingUpdate", "rollingUpdate": {"partition": partition}}));
+    // The API server would refuse a later change to OnDelete, because nobody removes a field that has no manager.
+    let is_ours = partition == 0 && has_manager(set, "f:type") && !has_manager(set, "f:rollingUpdate");
+    if !is_ours && !is_on_delete(set) && partition == set.partition() {
+        return json!({"metadata": metadata, "spec": {}});
+    }
+    let rolling_update = if is_ours { Value::Null } else { json!({"partition": partition}) };
+    if let Some(fields) = strategy.as_object_mut() {
+        json_patch::merge(fields.entry("rollingUpdate").or_insert(Value::Null), &rolling_update);
+    }
     json!({"metadata": metadata, "spec": {"updateStrategy": strategy}})
+}
+
+/// Whether a user or a tool has written this field of the update strategy.
+fn has_manager(set: &StatefulSet, field: &str) -> bool {
+    let managers = set.object_meta().managed_fields.unwrap_or_default();
+    let mut managed = managers.iter().filter_map(|manager| manager.fields_v1.as_ref());
+    managed.any(|fields| ["f:spec", "f:updateStrategy", field].iter().try_fold(&fields.0, |at, key| at.get(key)).is_some())
 }
 
 /// The merge patch that sets the partition. It fails if the StatefulSet has changed since it was read.
@@ -162,6 +187,12 @@ pub fn next(set: &StatefulSet, pods: &BTreeMap<u32, Pod>) -> Step {
     let start = set.first_ordinal();
     let on_delete = is_on_delete(set);
     let is_due = |ordinal: u32| !on_delete && ordinal - start >= set.partition();
+    // A GitOps tool has restored its own strategy, and Kubernetes would go on without waiting for a pod to catch up.
+    let mut released =
+        pods.iter().rev().filter(|(ordinal, pod)| !pod.is_updated && set.ordinals().contains(ordinal) && is_due(**ordinal));
+    if let (Some((&ordinal, _)), Some(_)) = (released.next(), released.next()) {
+        return Step::Lower { partition: ordinal - start, ordinal };
+    }
     let pending = set.ordinals().rev().find_map(|ordinal| {
         let name = names::pod(set.name(), ordinal);
         match pods.get(&ordinal) {

@@ -8,10 +8,10 @@ use guardian_objects::{Container, EnvVar, Pod, Service, StatefulSet, names, send
 use serde_json::{Value, json};
 
 use super::first_restart::{self, Annotations, Step};
-use crate::guard_status;
 use crate::pinned::{Pin, Selector};
 use crate::policy::{Policy, opt_out};
 use crate::switching::{Switch, usual_selector};
+use crate::{guard_status, in_place};
 
 /// The page with the changes that let a database serve without the guardian.
 const PAGE: &str = "docs/leaving.md";
@@ -209,6 +209,15 @@ pub fn take_back(set: &StatefulSet, earlier: Option<&Pod>) -> Value {
     first_restart::with_changed_template(set, exclusion(set), earlier.and_then(|pod| pod.annotation(names::RESTARTED_AT)))
 }
 
+/// Whether [`take_back`] gives the StatefulSet the template of this pod again, so that the pod keeps running. That holds for a pod
+/// without the guardian's part that a restart has not reached, unless its owner has changed the template, too.
+#[must_use]
+pub fn returns_to(set: &StatefulSet, pod: &Pod) -> bool {
+    let is_before_restart = pod.annotation(names::RESTARTED_AT) != set.template().annotation(names::RESTARTED_AT);
+    let has_same_images = set.pod_spec().containers().iter().all(|own| pod.spec().container(own.name()).image() == own.image());
+    is_before_restart && has_same_images && !in_place::has_runner_volume(pod)
+}
+
 /// Whether a pod does not come up by itself, so that waiting for it is useless, and replacing it interrupts nothing.
 #[must_use]
 pub fn is_down(pod: &Pod) -> bool {
@@ -236,7 +245,7 @@ pub fn next(set: &StatefulSet, pods: &BTreeMap<u32, first_restart::Pod>, down: &
 /// The refusal if the user's own partition would leave the guardian's part in some of these pods.
 #[must_use]
 pub fn held_by_partition(set: &StatefulSet, pods: &BTreeMap<u32, Pod>) -> Option<String> {
-    let is_held = |(ordinal, pod): &(&u32, &Pod)| pod.label(names::GUARDED).is_some() && !first_restart::reaches(set, **ordinal);
+    let is_held = |(ordinal, pod): &(&u32, &Pod)| in_place::has_runner_volume(pod) && !first_restart::reaches(set, **ordinal);
     let held: Vec<&str> = pods.iter().filter(is_held).map(|(_, pod)| pod.name()).collect();
     (!held.is_empty()).then(|| {
         format!(

@@ -1,7 +1,10 @@
-//! The pod with which `guardian guard` proves that a node can pull the guardian's images and execute the runner, before the database stops.
+//! The pods with which a command proves, before a database stops, that a node can pull its images and the guardian's, and execute the runner.
+
+mod images;
 
 use guardian_objects::pod_template::with_only;
 use guardian_objects::{Container, ContainerStatus, Object, Pod, PodSpec, StatefulSet, names};
+pub use images::ImageTrial;
 use serde_json::{Value, json};
 
 /// The label of such a pod, with the name of the StatefulSet. The pod has no other one, so no Service selects it.

@@ -172,8 +172,8 @@ fn script_of(subject: &Subject<'_>, probe: &Probe) -> String {
 fn may_have_guarded_updates(subject: &Subject<'_>) -> bool {
     let waits = |policy: &Policy| policy.update.is_some();
     let stored = || {
-        let record = crate::guard_status::record(subject.set)?;
-        let map = subject.inventory.get::<ConfigMap>(subject.namespace, &record.policy)?;
+        let name = crate::guard_status::guarding_policy(subject.set)?;
+        let map = subject.inventory.get::<ConfigMap>(subject.namespace, &name)?;
         policy::parse(map.name(), &map.data()).ok()
     };
     subject.policy().is_some_and(waits) || subject.is_guarded() && stored().as_ref().is_none_or(waits)

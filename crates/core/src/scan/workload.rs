@@ -33,7 +33,7 @@ impl<'a> Workload<'a> {
     }
 
     pub(super) fn is_guarded(&self) -> bool {
-        guard_status::record(self.set).is_some()
+        guard_status::is_guarded(self.set)
     }
 
     /// Its policy among the manifests.

@@ -31,8 +31,9 @@ enum InstallError {
     File(#[from] FileError),
 }
 
-pub(super) fn install(home: &Home, env: &Environment) -> u8 {
-    match try_install(home, env) {
+/// With `is_shared`, every user of the pod may write into the directory.
+pub(super) fn install(home: &Home, env: &Environment, is_shared: bool) -> u8 {
+    match try_install(home, env, is_shared) {
         Ok(()) => 0,
         Err(e) => {
             complain(&e.to_string());
@@ -41,14 +42,16 @@ pub(super) fn install(home: &Home, env: &Environment) -> u8 {
     }
 }
 
-fn try_install(home: &Home, env: &Environment) -> Result<(), InstallError> {
+fn try_install(home: &Home, env: &Environment, is_shared: bool) -> Result<(), InstallError> {
     let spec = env.get(SPEC_VARIABLE.as_bytes()).ok_or(InstallError::Unset(SPEC_VARIABLE))?;
     let installed = Installed::decode(spec)?;
     let pod = identity(env, &installed)?;
 
     // So that any user in any container can write there; the sticky bit prevents them from deleting the files of others. This fails if the
     // kubelet has created the directory as root.
-    let _ = chmod(home.directory(), Mode::from_raw_mode(0o1777));
+    if is_shared {
+        let _ = chmod(home.directory(), Mode::from_raw_mode(0o1777));
+    }
     make_directory(&home.file(RUNS), Mode::from_raw_mode(0o1777))?;
     make_directory(&home.file(SCRIPTS), EXECUTABLE)?;
     // Commands find programs there, so no container of the pod may create it later.

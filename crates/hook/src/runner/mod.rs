@@ -2,7 +2,7 @@
 //!
 //! | command | what it does |
 //! |---|---|
-//! | `install` | copies this runner and the hooks of `GUARDIAN_SPEC` to `/guardian` (init container `guardian-init`) |
+//! | `install [--private]` | copies this runner and the hooks of `GUARDIAN_SPEC` to `/guardian` (init container `guardian-init`); with `--private`, other users get no access to the directory |
 //! | `init [--wait DURATION]`, `init --if-empty DURATION` | runs the `init` hook of this pod, after waiting for what the controller knows (init container `guardian-init-hook`) |
 //! | `stop` | waits for what the controller knows, runs the `preStop` hook, then the user's own handler (`lifecycle.preStop`) |
 //! | `joined --within DURATION [-- COMMAND...]` | waits until `join` or `rejoin` has run since the container started, but at most this long after its start, then becomes the command (`startupProbe`) |
@@ -98,6 +98,7 @@ pub fn main(args: &[Vec<u8>], env: &Environment) -> u8 {
             return init::init(&home, env, wait, Waits::First);
         }
         (b"init", [flag, wait]) if flag == IF_EMPTY.as_bytes() => return init::init(&home, env, wait, Waits::IfEmpty),
+        (b"install", [flag]) if flag == b"--private" => return install::install(&home, env, false),
         (b"put", [name]) => return put::put(&home, env, name),
         (b"put", _) => {
             complain("put takes the name of one file, see guardian-hook --help");
@@ -110,7 +111,7 @@ pub fn main(args: &[Vec<u8>], env: &Environment) -> u8 {
         }
     }
     match command {
-        b"install" => install::install(&home, env),
+        b"install" => install::install(&home, env, true),
         b"init" => init::init(&home, env, b"", Waits::First),
         b"stop" => stop::stop(&home, env),
         b"run" => run::run(&home, env, false),

@@ -9,6 +9,7 @@ mod expansions;
 mod facts;
 mod failovers;
 mod hand_overs;
+mod in_place;
 mod leadership;
 mod lives;
 mod lost_data;

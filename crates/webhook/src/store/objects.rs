@@ -62,7 +62,7 @@ impl SlimSet {
         let set = Arc::new(StatefulSet::from_json(
             json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": metadata, "spec": self.spec}),
         ));
-        let guarded = set.template().annotation(names::INJECTED).is_some();
+        let guarded = set.template().annotation(names::INJECTED).is_some() || set.annotation(names::IN_PLACE).is_some();
         let containers = set.pod_spec().containers();
         let selector = LabelSelector::deserialize(set.selector().as_json()).ok();
         let selector = selector.and_then(|selector| Selector::try_from(selector).ok());

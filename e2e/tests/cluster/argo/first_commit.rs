@@ -54,7 +54,7 @@ async fn guard(app: &Application<'_>) -> Outcome {
     );
     app.write(GUARDIAN, &with.stdout)?;
     app.sync().await?;
-    app.guardian("guard --yes", SET).await?.ok()?;
+    app.guardian("guard --restart --yes", SET).await?.ok()?;
     let guarded = ns.kubectl.get("statefulset", SET).await?;
     assert!(is_guarded(&guarded));
     app.sync().await?;

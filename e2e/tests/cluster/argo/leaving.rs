@@ -17,7 +17,7 @@ async fn a_database_stays_unguarded_through_later_commits() -> Outcome {
             app.write("set.json", &set.to_string())?;
             app.sync().await?;
             ns.settled("app").await?;
-            app.guardian("guard --yes", "app").await?.ok()?;
+            app.guardian("guard --restart --yes", "app").await?.ok()?;
 
             set["metadata"]["annotations"] = json!({names::INJECT: "false"});
             app.write("set.json", &set.to_string())?;

@@ -66,11 +66,13 @@ impl Database {
             ns.settled(self.set).await?;
             writer::start_with(ns, self.image, &PASSWORDS, self.write).await?;
             let before = self.state(ns).await?;
-            let warned = run(ns, &format!("guard {} --yes", self.set)).await?.ok()?.stderr;
-            assert!(!warned.contains("it is not checked"), "{warned}");
-            let said = run(ns, &format!("unguard {} --yes", self.set)).await?.ok()?.stdout;
-            assert!(said.contains("accepts writes"), "{said}");
-            assert_eq!(self.state(ns).await?, before);
+            for flag in ["", "--restart"] {
+                let warned = run(ns, &format!("guard {} {flag} --yes", self.set)).await?.ok()?.stderr;
+                assert!(!warned.contains("it is not checked"), "{warned}");
+                let said = run(ns, &format!("unguard {} --yes", self.set)).await?.ok()?.stdout;
+                assert!(said.contains("accepts writes"), "{said}");
+                assert_eq!(self.state(ns).await?, before);
+            }
             writer::lists_every_write(ns, &format!("{}-0", self.set), self.list).await
         })
         .await

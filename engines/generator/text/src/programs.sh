@@ -8,7 +8,7 @@
 # use_programs REQUIRED OTHERS [CONSEQUENCE] fails at once if a required program is missing. It starts no process. `a/b` stands for either
 # of two names. With a consequence, a missing or failing program ends the script with a warning and with success.
 use_programs() {
-  [ ! -d /guardian/shell ] || PATH=$PATH:/guardian/shell
+  [ ! -d "${GUARDIAN_DIR:-/guardian}/shell" ] || PATH=$PATH:${GUARDIAN_DIR:-/guardian}/shell
   # The script itself may run in a subshell, in which $$ is the ID of the parent.
   { read -r script_pid _ < /proc/self/stat; } 2> /dev/null || script_pid=$$
   program_consequence=${3:-}

@@ -57,7 +57,7 @@ list_digests() (
   override DateStyle=ISO IntervalStyle=postgres TimeZone=UTC extra_float_digits=3 bytea_output=hex lc_monetary=C row_security=off
   shares=$(nproc 2> /dev/null || echo 2)
   [ "$shares" -le 4 ] || shares=4
-  files=$(mktemp -d /guardian/digests.XXXXXX 2> /dev/null || mktemp -d)
+  files=$(mktemp -d "${GUARDIAN_DIR:-/guardian}/digests.XXXXXX" 2> /dev/null || mktemp -d)
   trap 'rm -rf "$files"' EXIT
   echo digests
   for id in $ids; do

@@ -114,7 +114,7 @@ needs_short_wal() {
 }
 
 # The loop is not killed, because its children would outlive it. It runs while this file exists.
-SHORT_WAL=/guardian/load-keeps-wal-short
+SHORT_WAL=${GUARDIAN_DIR:-/guardian}/load-keeps-wal-short
 
 keep_wal_short() {
   while [ -e $SHORT_WAL ]; do

@@ -4,14 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use guardian_core::authoring::{Format, Reading, Source};
 use guardian_core::finding::{Finding, Severity};
+use guardian_core::in_place;
 use guardian_core::lifecycle::Inspected;
 use guardian_core::persistence::Volumes;
-use guardian_core::policy::{Condition, Program};
-use guardian_objects::{Pod, names};
+use guardian_core::policy::Condition;
+use guardian_objects::Pod;
 
-use super::{CONNECTING, Subject};
+use super::Subject;
 use crate::ops::check::findings::{self, shown};
-use crate::plumbing::exec::{self, Direct, Obstacle};
+use crate::plumbing::exec::{self, Obstacle};
+use crate::plumbing::script::Script;
 
 const SYNTAX: &str = "syntax";
 const COMMAND: &str = "command";
@@ -37,14 +39,7 @@ impl Subject<'_> {
     }
 
     async fn read(&self, pod: &Pod, reading: &Reading<'_>) -> Finding {
-        let Reading { path, program, env, .. } = reading;
-        let command = Direct {
-            name: path,
-            program,
-            container: self.container(reading.container),
-            env,
-            timeout: reading.timeout + CONNECTING,
-        };
+        let command = Script::reading(self.policy, reading);
         let output = match self.run(COMMAND, pod, &command).await {
             Ok(output) => output,
             Err(failed) => {
@@ -57,7 +52,7 @@ impl Subject<'_> {
             }
         };
         if reading.format == Format::Inspection
-            && let Some(outside) = self.folder_outside(pod, command.container, &output)
+            && let Some(outside) = self.folder_outside(pod, command.container_in(self.set), &output)
         {
             return Finding { severity: Severity::Warning, ..Finding::ok(COMMAND, pod.name(), shown(&outside)) };
         }
@@ -82,14 +77,11 @@ impl Subject<'_> {
         let is_awaited = |metric: &str| {
             self.policy.rules.iter().any(|rule| matches!(&rule.when, Condition::Absent { name, .. } if name == metric))
         };
-        let needs_runner = match reading.program {
-            Program::Script { text, .. } => text.contains("/guardian/"),
-            Program::Command(words) => words.concat().contains("/guardian/"),
-        };
+        let needs_runner = in_place::names_mount_path(reading.program);
         match reading.format {
             Format::Numbers | Format::Members => Some("it may need what only a drill provides"),
             Format::Metric(metric) if is_awaited(&metric.name) => Some("this triggers the rule with `absent`"),
-            _ if needs_runner && pod.label(names::GUARDED).is_none() => {
+            _ if needs_runner && !in_place::has_runner_volume(pod) => {
                 Some("check again when the pod is guarded, and has /guardian")
             }
             _ => None,

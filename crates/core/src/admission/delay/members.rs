@@ -17,8 +17,8 @@ impl Members {
         }
     }
 
-    /// Whether a pod is back in its cluster: its latest start needs no `join` or `rejoin` any more, and none runs. Nothing is known of a pod that is older than
-    /// the guardian.
+    /// Whether a pod is back in its cluster: its latest start needs no `join` or `rejoin` any more, and none runs. Nothing is known of a pod
+    /// that is older than the guardian. A new pod that the controller has yet to label is not back.
     pub(super) fn is_back(&self, ordinal: u32, pod: &Pod) -> bool {
         let is_done = self.ledger.answered.get(&ordinal).is_some_and(|start| {
             let is_latest = start.pod_uid == pod.uid && pod.containers.get(&start.container) == Some(&start.container_id);
@@ -27,6 +27,7 @@ impl Members {
         let joins = |hook: &String| JOINING.contains(&hook.as_str());
         let runs =
             |episode: &Episode| episode.ordinal == Some(ordinal) && (joins(&episode.hook) || episode.then.iter().any(joins));
-        !pod.labels.contains_key(names::GUARDED) || is_done && !self.ledger.episodes.values().any(runs)
+        let is_older = !pod.labels.contains_key(names::GUARDED) && !self.ledger.answered.contains_key(&ordinal);
+        is_older || is_done && !self.ledger.episodes.values().any(runs)
     }
 }

@@ -116,8 +116,19 @@ const FREE: [(&str, Change); 9] = [
         let set = s.sets.get_mut("redis").unwrap().get_mut("redis").unwrap();
         set.annotations.insert(names::HOLD.into(), String::new());
     }),
-    ("pod 2 is older than the guardian", |s| other(s).labels.clear()),
+    ("pod 2 is older than the guardian", |s| {
+        other(s).labels.clear();
+        ledger(s).answered.remove(&2);
+    }),
 ];
+
+#[test]
+fn a_new_pod_that_the_controller_has_not_labelled_yet_is_not_back() {
+    let mut facts = at_rest();
+    other(&mut facts).labels.clear();
+    other(&mut facts).uid = "new".into();
+    assert_eq!(evicted(&facts).reason, Reason::MembersRejoin);
+}
 
 #[test]
 fn no_member_that_is_away_holds_a_pod_that_has_a_reason_to_go() {

@@ -71,6 +71,7 @@ pub(crate) fn claim_in(container: &str, view: &View<'_>, (id, episode): (&str, &
         pod: pod.name.clone(),
         pod_uid: pod.uid.clone(),
         container: container.to_owned(),
+        runner: pod.copied_runner(container).cloned(),
         attempt: episode.attempts,
         claimed: view.now,
         timeout_ms: u64::try_from(hook.timeout.as_millis()).unwrap_or(u64::MAX),

@@ -262,6 +262,10 @@ impl View<'_> {
     /// ready: it is unknown which of them are.
     pub(crate) fn unguarded(&self) -> Vec<u32> {
         let Observed { set, pods, departed, .. } = self.observed;
+        // The controller is about to label such a pod, and it counts once its `rejoin` has succeeded.
+        if set.in_place {
+            return Vec::new();
+        }
         let is_old = |n: &u32| !pods.contains_key(n) && !departed.contains_key(n) && !self.ledger.answered.contains_key(n);
         let old: Vec<u32> = set.ordinals.clone().filter(is_old).collect();
         let seen = pods.values().filter(|pod| pod.ready).count();

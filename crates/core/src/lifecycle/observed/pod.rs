@@ -9,6 +9,7 @@ use super::around::ShedRequest;
 use super::resources::{Resizing, Resources};
 use super::toggles::Toggles;
 use crate::capacity::LastWords;
+use crate::copied_runners::{CopiedRunners, RunnerPlace};
 use crate::ledger::Start;
 use crate::pending::Obstacle;
 use crate::persistence::Volumes;
@@ -71,6 +72,8 @@ pub struct Pod {
     pub is_debugged: bool,
     /// What the log of the policy's container says, while that is in a crash loop and the policy has `reserve`.
     pub last_words: LastWords,
+    /// The runners that the controller has copied into it, if it is guarded in place.
+    pub in_place: Option<CopiedRunners>,
 }
 
 /// What keeps a pod from starting.
@@ -198,13 +201,37 @@ impl Pod {
     /// Whether the application runs, and its node responds.
     #[must_use]
     pub fn is_up(&self) -> bool {
-        self.is_heard_of() && self.init.is_none() && self.takes_hooks(&self.first_container)
+        self.is_heard_of() && self.init.is_none() && self.runs(&self.first_container)
+    }
+
+    /// Whether this container runs, and the pod is not being deleted.
+    #[must_use]
+    pub fn runs(&self, container: &str) -> bool {
+        !self.terminating() && self.status(container).is_some_and(|c| c.running_since.is_some())
     }
 
     /// Whether a hook can run in this container now.
     #[must_use]
     pub fn takes_hooks(&self, container: &str) -> bool {
-        !self.terminating() && self.status(container).is_some_and(|c| c.running_since.is_some())
+        self.runs(container) && self.has_runner(container)
+    }
+
+    /// Whether the runner is in this container, from the template or as a copy.
+    #[must_use]
+    pub fn has_runner(&self, container: &str) -> bool {
+        self.in_place.is_none() || self.copied_runner(container).is_some()
+    }
+
+    /// The runner that the controller has copied into the present run of a container.
+    #[must_use]
+    pub fn copied_runner(&self, container: &str) -> Option<&RunnerPlace> {
+        self.in_place.as_ref()?.place(container, &self.status(container)?.id)
+    }
+
+    /// Why the runner cannot be copied into the present run of a container, as a clause.
+    #[must_use]
+    pub fn copy_failure(&self, container: &str) -> Option<&str> {
+        self.in_place.as_ref()?.failure(container, &self.status(container)?.id)
     }
 
     fn status(&self, container: &str) -> Option<&Container> {

@@ -153,8 +153,12 @@ pub struct Set {
     pub ordinals: Range<u32>,
     /// The revision of its template; `None` until Kubernetes has seen the latest change.
     pub revision: Option<String>,
-    /// Whether its template has the guardian's part.
+    /// Whether its template has the guardian's part, or it is guarded in place.
     pub guarded: bool,
+    /// Whether it is marked as guarded in place.
+    pub in_place: bool,
+    /// What the `preStop` handlers of its template do.
+    pub pre_stop: crate::stop::PreStop,
     /// Whether Kubernetes replaces no pod by itself: `spec.updateStrategy.type` is `OnDelete`.
     pub on_delete: bool,
     /// Whether Kubernetes creates no pod while one of an older revision exists: `spec.updateStrategy.type` is `Recreate`.

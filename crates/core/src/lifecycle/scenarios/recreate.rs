@@ -171,7 +171,7 @@ fn is_awaited(current: &OpenEpisode<'_>, ordinal: u32) -> bool {
     }
     // A container that does not run may never come back.
     let mut starts = open(view, pod).filter(|other| other.is_start()).filter_map(|other| other.start.as_ref());
-    starts.any(|start| pod.takes_hooks(&start.container))
+    starts.any(|start| pod.runs(&start.container))
 }
 
 /// The open episodes about a pod.

@@ -63,7 +63,10 @@ fn answer(view: &View<'_>, ordinal: u32, pod: &Pod) -> Option<Next> {
     if let hold @ Some(_) = pod.lacks(container) {
         return hold;
     }
-    let start = view.start(ordinal, pod).filter(|_| pod.takes_hooks(container))?;
+    if !pod.runs(container) || !pod.has_runner(container) && pod.copy_failure(container).is_none() {
+        return None;
+    }
+    let start = view.start(ordinal, pod)?;
     let answered = view.ledger.answered.get(&ordinal);
     let mut again = None;
     match answered {
@@ -263,6 +266,11 @@ impl NewStart<'_> {
             let record = self.record(name, Verdict::Skipped, message);
             return Some(self.answer(unfinished.filter(|_| is_joining).cloned(), record));
         };
+        // Only its readiness can show that this pod is back, as without the guardian.
+        if self.pod.copy_failure(self.view.container(hook, self.pod)).is_some() {
+            let message = format!("{}; {name} cannot run, because the pod has no runner", self.found.why);
+            return Some(self.answer(None, self.record(name, Verdict::Skipped, message)));
+        }
         if is_joining && !hook.idempotent && unfinished.is_some_and(|unfinished| unfinished.unknown) {
             let why = format!("it is unknown how far join got in pod {}", self.pod.name);
             return Some(self.view.ask_person(reason::Hold::UnknownHistory, bootstrap::adopt(self.view, &why)));

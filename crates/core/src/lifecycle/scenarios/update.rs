@@ -70,7 +70,7 @@ fn shares_pod(observed: &Observed, open: &Episode, new: &Episode) -> bool {
     let pod = open.ordinal.and_then(|ordinal| observed.pods.get(&ordinal)).filter(|pod| !pod.ready);
     let is_in_vain = |(start, pod): (&Start, &Pod)| {
         let waits = open.hook.starts_with("tasks.") && open.next.is_some();
-        if open.is_start() { !pod.takes_hooks(&start.container) } else { waits }
+        if open.is_start() { !pod.runs(&start.container) } else { waits }
     };
     restart::fails(open) || open.start.as_ref().zip(pod).filter(|(start, pod)| start.pod_uid == pod.uid).is_some_and(is_in_vain)
 }

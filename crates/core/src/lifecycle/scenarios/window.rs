@@ -16,6 +16,12 @@ pub(crate) enum Waits {
 }
 
 impl Update {
+    /// Whether an update would now wait for an approval or for its window.
+    #[must_use]
+    pub fn needs_approval(&self, on_delete: bool, now: Timestamp) -> bool {
+        self.waits(on_delete, now).is_some()
+    }
+
     /// What an update waits for that no person has allowed. With `OnDelete`, the user wants nothing to happen by itself.
     pub(crate) fn waits(&self, on_delete: bool, now: Timestamp) -> Option<Waits> {
         if self.approval || on_delete {

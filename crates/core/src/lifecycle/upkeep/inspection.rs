@@ -6,14 +6,15 @@ mod failing;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::roles;
-use crate::finding::{DATA_NOT_ON_VOLUME, LOSES_WRITES, NOT_CHECKED, PASSWORD_REJECTED};
+use super::{roles, stop_signal};
+use crate::finding::{DATA_NOT_ON_VOLUME, LOSES_WRITES, NO_STOP_SIGNAL, NOT_CHECKED, NOT_PERSISTENT, PASSWORD_REJECTED};
 use crate::ledger::{Inspection, Record, Reported, Server, Verdict};
 use crate::lifecycle::driver::change::Change;
 use crate::lifecycle::driver::step::Step;
 use crate::lifecycle::driver::view::{Decision, View};
 use crate::lifecycle::observed::Inspected;
 use crate::policy::Policy;
+use crate::stop::PreStop;
 
 /// The name in the history.
 const NAME: &str = "inspect";
@@ -120,15 +121,25 @@ fn leaves_open(answer: &Inspected, rule: &str) -> bool {
     answer.is_partial && !is_checked && !is_reported_anew
 }
 
-/// What a pod has reported, and what its `spec` says about its data folder. A cache and a StatefulSet without PVCs need no volume.
+/// What a pod has reported, and what its `spec` says about its data folder. A cache needs no volume, and neither
+/// does a replica of a StatefulSet without PVCs, which copies the data again.
 fn findings_of_pod(ordinal: u32, answer: &Inspected, view: &View<'_>) -> Vec<(String, String)> {
     let mut findings = Vec::from_iter(answer.findings.iter().cloned());
     let (Some(policy), Some(pod)) = (view.policy, view.observed.pods.get(&ordinal)) else { return findings };
     let is_built_in = policy.engine().is_some();
+    // An entry point may run a temporary server under its shell before the pod is ready.
+    let is_starting = !pod.ready && !stop_signal::lacks_signal(view.ledger, ordinal);
+    if is_starting || view.observed.set.pre_stop == PreStop::Own {
+        findings.retain(|(rule, _)| rule != NO_STOP_SIGNAL);
+    }
     if policy.cache {
         findings.retain(|(rule, _)| !is_built_in || rule != LOSES_WRITES);
     }
-    if policy.cache || view.observed.set.claim_mounts().next().is_none() {
+    let may_be_replica = policy.role.is_some() && pod.role.as_deref().is_none_or(|role| !policy.is_primary(role));
+    if policy.cache || may_be_replica {
+        findings.retain(|(rule, _)| !is_built_in || rule != NOT_PERSISTENT);
+    }
+    if policy.cache || may_be_replica && view.observed.set.claim_mounts().next().is_none() {
         findings.retain(|(rule, _)| !is_built_in || rule != DATA_NOT_ON_VOLUME);
     } else if findings.iter().all(|(rule, _)| rule != DATA_NOT_ON_VOLUME) {
         let container = policy.container.as_ref().unwrap_or(&pod.first_container);

@@ -13,6 +13,8 @@
 //! | `protection` | records whether the namespace is protected from deletion |
 //! | `lost_data` | notices that the database has other data than before |
 //! | `topology` | stores how clients reach the pods, and reports separate databases behind one Service |
+//! | `in_place` | reports running pods that cannot take the runner |
+//! | `stop_signal` | times the stop of a server that the signal of Kubernetes does not reach |
 //! | `inspection` | stores the problems and facts that the database reports |
 //! | `capacity` | stores the use of disk space and memory, and reports what is running out |
 //! | `members` | lists the members for the programs in the pods |
@@ -25,6 +27,7 @@ pub(super) mod budget;
 pub(super) mod capacity;
 pub(super) mod exchange;
 pub(super) mod expansion;
+pub(super) mod in_place;
 pub(super) mod inspection;
 pub(super) mod lost_data;
 pub(super) mod members;
@@ -32,6 +35,7 @@ pub(super) mod pinned;
 pub(super) mod protection;
 pub(super) mod readiness;
 pub(super) mod roles;
+pub(super) mod stop_signal;
 pub(super) mod stuck;
 pub(super) mod switching;
 pub(super) mod topology;

@@ -105,7 +105,9 @@ fn refusal(view: &View<'_>, report: &WriteReport) -> Option<String> {
 /// Why there is no pod in which the check could run. A pod that runs and cannot be asked may well accept writes.
 fn absence(view: &View<'_>, check: &Poll) -> Option<String> {
     let asked: Vec<&Pod> = view.observed.pods.values().filter(|pod| check.on.is_none() || check.on == pod.role).collect();
-    if asked.iter().any(|pod| pod.is_up()) {
+    let container = view.policy.and_then(|policy| policy.container.as_ref());
+    let cannot_be_asked = |pod: &Pod| pod.is_up() && !pod.has_runner(container.unwrap_or(&pod.first_container));
+    if asked.iter().any(|pod| pod.is_up()) || view.observed.pods.values().any(cannot_be_asked) {
         return None;
     }
     Some(match (&check.on, asked.first()) {

@@ -36,7 +36,7 @@ pub(super) fn limit_monitor(built_in: &mut Node, own: &Node, own_scripts: &Data)
 }
 
 fn checks(policy: &Node) -> Vec<(String, &Node)> {
-    let single = ["role", "writes", "identity", "inspect", "reserve"]
+    let single = ["role", "writes", "identity", "inspect", "reserve", "stop"]
         .into_iter()
         .filter_map(|name| Some((name.to_owned(), policy.get(name)?)));
     let metrics = policy.get("metrics").into_iter().flat_map(Node::parts);

@@ -51,7 +51,7 @@ impl Check<'_> {
         }
     }
 
-    /// `key` is `identity`, `inspect` or `reserve`.
+    /// `key` is `identity`, `inspect`, `reserve` or `stop`.
     pub(super) fn poll(&mut self, key: &str, poll: Spanned<schema::Poll>) -> Poll {
         let Spanned { value: own, referenced: at } = poll;
         Poll {

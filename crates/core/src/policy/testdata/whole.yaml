@@ -12,7 +12,7 @@ protect:
   namespace: true
   spread: [kubernetes.io/hostname, topology.kubernetes.io/zone]
   evictionsWait: 30m
-inject: {initOrder: "after:prepare", ownPreStop: keep, shell: "busybox:1.37-musl", inMemory: true}
+inject: {initOrder: "after:prepare", ownPreStop: keep, shell: "busybox:1.37-musl", inMemory: true, inPlace: false}
 readyAfter: join
 readyWithin: 5m
 hooks:
@@ -81,6 +81,7 @@ statefulSets: [redis]
 group: {name: redis, order: 1}
 identity: {script: rejoin.sh, container: redis, timeout: 5s, every: 10s, on: "role:primary", env: {KEY: id}}
 inspect: {script: rejoin.sh, container: redis, timeout: 5s, every: 30s, on: "role:primary", env: {KEY: facts}}
+stop: {script: rejoin.sh, every: 2s, env: {KEY: stop}}
 warnAt: {volume: 90%, memory: 95%}
 reserve: {script: rejoin.sh, container: redis, timeout: 5s, every: 10s, on: "role:primary", env: {KEY: space}}
 sharedFunctions: true

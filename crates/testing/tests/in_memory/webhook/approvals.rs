@@ -59,7 +59,11 @@ async fn only_whoever_may_exec_in_the_namespace_writes_its_policies() {
         }
     }
     let [(_, approval)] = recorded(&api).try_into().expect("one content, one approval");
-    assert_eq!(approval, json!({"policy": "redis", "user": "somebody", "time": "1970-01-01T00:00:00Z"}), "the last who did");
+    assert_eq!(
+        approval,
+        json!({"policy": "redis", "user": "somebody", "time": "1970-01-01T00:00:00Z", "inPlace": true}),
+        "the last who did"
+    );
 }
 
 #[tokio::test]

@@ -1,0 +1,91 @@
+//! Waits until the controller guards the running pods of a StatefulSet in place.
+
+use std::time::Duration;
+
+use guardian_core::copied_runners::CopiedRunners;
+use guardian_core::in_place;
+use guardian_core::request::first_restart;
+use guardian_objects::{Pod, names};
+use serde_json::json;
+
+use super::member::Member;
+use super::progress::is_written;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::printable;
+use crate::plumbing::outage;
+use crate::plumbing::settled::View;
+use crate::plumbing::wait::{Found, Wait};
+
+const GUARDED: Wait = Wait::within(Duration::from_secs(90)).every(Duration::from_millis(250));
+
+/// Waits until each running pod has the runner. It fails if one cannot take it.
+pub(super) async fn until_guarded(member: &Member, report: &mut impl FnMut(&str)) -> Result<(), Failure> {
+    let view = until_labelled(member, report).await?;
+    let failure = view.pods.values().find_map(|pod| {
+        let (container, why) = copy_failure(member, pod)?;
+        Some(format!("no check, hook or backup runs in container {container} of pod {}, because {}", pod.name(), printable(&why)))
+    });
+    match failure {
+        Some(failure) => Err(format!("{failure}.\nNo pod was restarted. To guard it with a restart, add --restart").into()),
+        None => Ok(()),
+    }
+}
+
+/// Waits until the controller has labelled each pod, and has copied the runner into it or found that it cannot.
+pub(super) async fn until_labelled(member: &Member, report: &mut impl FnMut(&str)) -> Result<View, Failure> {
+    let set = member.set.reread().await?;
+    if set.object.annotation(names::UNGUARDED).is_some() {
+        set.merge(&json!({"metadata": {"annotations": first_restart::inclusion(&set.object)}})).await?;
+    }
+    let look = async || {
+        let view = set.view().await?;
+        Ok(match missing(member, &view) {
+            Some(why) => Found::Pending(why),
+            None => Found::Done(view),
+        })
+    };
+    let why = match GUARDED.poll(&mut *report, look).await? {
+        Found::Done(view) => return Ok(view),
+        Found::Pending(why) => why,
+    };
+    let cause = outage::present(&set.cluster).await;
+    let status = format!("`guardian status -n {} {}` says why", set.namespace, set.name());
+    Err(format!("gave up {why}, and no pod was restarted: {}", cause.unwrap_or(status)).into())
+}
+
+/// What the controller still has to do.
+fn missing(member: &Member, view: &View) -> Option<String> {
+    if !in_place::is_marked(&view.set) && !is_written(&view.set) {
+        return Some(format!("waiting for the controller to guard {}", view.set.name()));
+    }
+    view.pods.range(view.set.ordinals()).map(|(_, pod)| pod).filter(|pod| !pod.is_deleted()).find_map(|pod| {
+        let lacks_runner =
+            |container: &str| pod.runs(container) && pod.is_ready() && CopiedRunners::place_in(pod, container).is_none();
+        let lacks_role = member.has_reported_role(pod.name()) && pod.is_ready() && pod.label(names::ROLE).is_none();
+        let what = if pod.label(names::GUARDED).is_none() {
+            "the label"
+        } else if in_place::has_runner_volume(pod) || copy_failure(member, pod).is_some() {
+            return None;
+        } else if containers(member, pod).any(lacks_runner) {
+            "the runner"
+        } else if lacks_role && view.ledger.as_ref().is_none_or(|ledger| ledger.state.holds.is_empty()) {
+            "its role"
+        } else {
+            return None;
+        };
+        Some(format!("waiting for {} to get {what}", pod.name()))
+    })
+}
+
+fn containers<'a>(member: &'a Member, pod: &'a Pod) -> impl Iterator<Item = &'a str> {
+    let first = pod.spec().containers().first().map(|container| container.name()).unwrap_or_default();
+    in_place::containers(&member.policy, first).into_iter()
+}
+
+/// A container of a ready pod that cannot take the runner, and the reason.
+fn copy_failure<'a>(member: &'a Member, pod: &'a Pod) -> Option<(&'a str, String)> {
+    let copies = CopiedRunners::of(pod);
+    let failure =
+        |container: &'a str| Some((container, copies.failure(container, pod.status_of(container)?.container_id()?)?.to_owned()));
+    containers(member, pod).filter(|_| pod.is_ready()).find_map(failure)
+}
