@@ -83,6 +83,7 @@ suite volumes                  150 10
 
 suite damage                   900 11
 suite stand-ins                 40 11
+suite in-place                 250 11
 
 suite argo                     600 12
 suite hardened                 240 12

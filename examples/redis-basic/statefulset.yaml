@@ -88,7 +88,11 @@ spec:
           mountPath: /data
         - name: secret
           mountPath: /etc/redis-secret
+        - name: tmp
+          mountPath: /tmp
       volumes:
+      - name: tmp
+        emptyDir: {}
       - name: secret
         secret:
           secretName: redis

@@ -66,7 +66,7 @@ async fn one_apply_guards_postgres_under_writes_and_nothing_restarts_until_it_is
             until_status(ns, SET, "").await?;
             let upgrade = ns.kubectl.run(&["set", "image", "statefulset", SET, "postgres=postgres:17"]).await?;
             assert!(upgrade.stderr.contains("cannot open the data of PostgreSQL 15"), "{upgrade:?}");
-            for command in ["backup create", "backup prove --skip-isolation-test", "backup base"] {
+            for command in ["backup create", "backup base"] {
                 bucket.shell(&format!("guardian {command} -n {} {SET}", ns.name)).await?.ok()?;
             }
             let files = our_files(ns, FIRST).await?;

@@ -23,6 +23,42 @@ fn script(hook: &str) -> Script {
     Script::of("redis-sentinel", &format!("{hook}.sh"), hook).stub("redis-cli", SERVERS)
 }
 
+/// Three Sentinels run, and each counts `OTHERS` other ones until it is reset. `LIVE` lists those that the pod's own Sentinel reaches.
+const SENTINELS: &str = r#"case $* in
+  *'sentinel masters') printf '%s\n' name main ip db-1 port 6379 runid own flags "${FLAGS:-master}";;
+  *'sentinel sentinels main')
+    case $* in *'-h s-1 '*) live='0 2';; *) live=${LIVE:-1 2};; esac
+    for n in $live; do printf '%s\n' name "$n" ip "s-$n" port 26379 runid "id-$n" flags sentinel last-ok-ping-reply 9; done
+    printf '%s\n' name dead ip dead port 26379 runid dead flags s_down,sentinel last-ok-ping-reply 90000;;
+  *'sentinel master main') printf '%s\n' name main flags master quorum "${QUORUM:-2}" num-slaves 1 num-other-sentinels "${OTHERS:-3}";;
+  *'sentinel replicas main') printf '%s\n' name db-2 ip db-2 port 6379 runid other flags slave last-ok-ping-reply 9 slave-priority 100;;
+  *'sentinel reset main') echo 1;;
+  '-e info'*) printf '%s\n' run_id:own role:master connected_slaves:1;;
+  '-e ping') echo PONG;;
+  *) unexpected;;
+esac"#;
+
+fn forgetting() -> Script {
+    Script::of("redis-sentinel", "sentinels.sh", "tasks.forget-dead-sentinels").stub("redis-cli", SENTINELS)
+}
+
+#[test]
+fn only_sentinels_that_count_dead_ones_are_reset() {
+    forgetting().run().succeeds().calls_in_order(&[
+        "s-1 -p 26379 -e sentinel reset",
+        "s-1 -p 26379 -e sentinel master",
+        "s-2 -p 26379 -e sentinel reset",
+    ]);
+    forgetting().env("OTHERS", "2").run().succeeds().never_calls("sentinel reset");
+}
+
+#[test]
+fn no_sentinel_is_reset_during_a_failover_or_in_a_minority() {
+    for (variable, value) in [("FLAGS", "master,failover_in_progress"), ("LIVE", " "), ("QUORUM", "4")] {
+        forgetting().env(variable, value).run().fails().never_calls("sentinel reset");
+    }
+}
+
 #[test]
 fn a_master_is_the_primary_only_if_sentinel_names_it() {
     script("role").run().prints("primary");

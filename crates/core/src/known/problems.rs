@@ -156,7 +156,8 @@ impl SetSummary {
     /// What the policy's command `inspect` has found.
     fn findings(&self) -> impl Iterator<Item = Problem> {
         self.ledger().into_iter().flat_map(|ledger| ledger.state.inspection.problems()).map(|finding| {
-            Problem::quoting(Kind::Finding(finding.rule.clone()), finding.describe(self.name())).in_pods(self.pods_of(finding))
+            let details = restart::with_outlook(&finding.rule, finding.describe(self.name()));
+            Problem::quoting(Kind::Finding(finding.rule.clone()), details).in_pods(self.pods_of(finding))
         })
     }
 

@@ -41,7 +41,7 @@ async fn status_reports_data_that_a_restart_would_lose() -> Outcome {
         ns.kubectl.apply_objects(&redis("db", 1, "secret", &["--appendonly", "yes"], &scratch)).await?;
         until_redis(ns, "db-0", "set order kept", "OK").await?;
         run(ns, "guard db --yes").await?.ok()?;
-        until_status(ns, "db", "persistent volume").await?;
+        until_status(ns, "db", "will not survive its next restart").await?;
         until_redis(ns, "db-0", "get order", "kept").await
     })
     .await

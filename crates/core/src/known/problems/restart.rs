@@ -1,9 +1,16 @@
 //! The problems that the next restart of the pods would cause, or would end.
 
-use crate::finding::{DATA_NOT_ON_VOLUME, NOT_PERSISTENT};
+use crate::finding::{DATA_NOT_ON_VOLUME, NAMED_BY_ADDRESS, NOT_PERSISTENT};
 use crate::guard_status::State;
 use crate::known::set::SetSummary;
 use crate::problem::{Kind, Problem};
+
+const OUTLOOK: &str = "this database will not survive its next restart";
+
+/// Says before a finding of `inspect` what it means for the next restart, if that would lose the data or the member.
+pub(super) fn with_outlook(rule: &str, finding: String) -> String {
+    if [DATA_NOT_ON_VOLUME, NOT_PERSISTENT, NAMED_BY_ADDRESS].contains(&rule) { format!("{OUTLOOK}. {finding}") } else { finding }
+}
 
 impl SetSummary {
     /// What the manifests say about the data. A server that has named its folder knows better, and `inspect` reports that.
@@ -18,7 +25,7 @@ impl SetSummary {
             return None;
         }
         let remedy = "Back the data up, and move it to a PersistentVolume. For a cache, write `cache: true` into the policy";
-        let details = format!("this database will not survive its next restart. {why} {remedy}");
+        let details = format!("{OUTLOOK}. {why} {remedy}");
         Some(Problem::quoting(Kind::RestartEmpties, details).with_facts(why.trim_end_matches('.')).with_remedy(remedy))
     }
 
