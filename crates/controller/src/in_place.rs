@@ -9,9 +9,9 @@ use guardian_cluster::guard::Guard;
 use guardian_cluster::observed::StatefulSet;
 use guardian_cluster::set_key::SetKey;
 use guardian_cluster::{ApiError, call, errors};
-use guardian_core::guard_status;
 use guardian_core::lifecycle::Observed;
 use guardian_core::policy::Policy;
+use guardian_core::{guard_status, in_place};
 use guardian_objects::names;
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{ApiResource, DynamicObject, Patch, PatchParams};
@@ -54,7 +54,8 @@ async fn try_to_keep(key: &SetKey, set: &StatefulSet, context: &Context) -> Resu
         return Ok(Standing::Settled(None));
     }
     let guard = context.cluster.guard(set);
-    let may_guard = |policy: &&Policy| policy.is_basic() && context.cluster.allows_in_place(&key.namespace, policy);
+    let may_guard =
+        |policy: &&Policy| in_place::leaves_start_to_chart(policy) && context.cluster.allows_in_place(&key.namespace, policy);
     let candidate = guard.policy().filter(may_guard);
     if marked.is_none() && candidate.is_none() {
         return Ok(Standing::Settled(None));

@@ -36,12 +36,18 @@ pub fn obstacle(set: &StatefulSet, policy: &Policy) -> Option<String> {
     obstacle_in_policy(policy).or_else(|| obstacle_of_owner(set, policy)).or_else(|| obstacle_in_pods(set, policy))
 }
 
+/// Whether a policy is of a kind that can guard running pods: a basic one, or one without any commands.
+#[must_use]
+pub fn leaves_start_to_chart(policy: &Policy) -> bool {
+    policy.is_basic() || policy.programs().is_empty()
+}
+
 /// Why a policy guards no pod in place, as a clause.
 #[must_use]
 pub fn obstacle_in_policy(policy: &Policy) -> Option<String> {
     let name = &policy.name;
-    if !policy.is_basic() {
-        return Some(format!("policy {name} is not based on a built-in basic policy"));
+    if !leaves_start_to_chart(policy) {
+        return Some(format!("policy {name} has commands, and is not based on a built-in basic policy"));
     }
     if policy.inject.needs_restart {
         return Some(format!("policy {name} has `inject.inPlace: false`"));

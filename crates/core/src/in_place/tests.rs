@@ -72,6 +72,7 @@ fn each_reason_for_a_restart_is_named() {
     let plain = set(&json!({}), &json!([]));
     let why = |set: &StatefulSet, rest: &str| obstacle(set, &policy(rest)).unwrap_or_default();
     assert_eq!(why(&plain, "from: postgres-basic"), "");
+    assert_eq!(why(&plain, "update: {strategy: guarded}"), "");
     assert_eq!(why(&plain, "from: postgres-basic\nhooks: {preStop: {command: [touch, /guardian/stopped]}}"), "");
     let cases = [
         ("hooks: {rejoin: {command: [x]}}", "not based on a built-in basic policy"),
