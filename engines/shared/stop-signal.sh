@@ -41,7 +41,9 @@ has_silent_parent() {
     read_process "$_ancestor" && [ "$process_name" != guardian-hook ] || return 1
     passes_signal_on || silent_pid=$_ancestor silent_name=$process_name
   done
-  [ "$_ancestor" = 1 ] && [ -n "$silent_pid" ]
+  [ -n "$silent_pid" ] || return 1
+  # With `shareProcessNamespace`, process 1 belongs to no container.
+  [ "$_ancestor" = 1 ] || { read_process 1 && [ "$process_name" = pause ]; }
 }
 
 # find_unsignalled_server NAME... sets `unsignalled_pid` to the main process of a server with one of these names, if it gets no signal.

@@ -9,15 +9,13 @@ use guardian_core::policy::{Policy, Program};
 use guardian_core::request::{first_restart, leaving};
 use guardian_hook::protocol::{Facts, PROTOCOL};
 use guardian_objects::{Pod, Service, names};
-use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 use tokio::time::Instant;
 
 use super::exec::{ExecError, Obstacle};
 use super::failure::Failure;
 use super::messages::printable;
-use super::now;
-use super::restart::{is_updated, take, unavailable};
+use super::restart::{StopSignals, is_updated, take, unavailable};
 use super::script::Script;
 use super::set::Set;
 use super::settled::View;
@@ -39,8 +37,7 @@ pub(crate) struct Removal<'a> {
     caught_up: BTreeSet<String>,
     /// When each other new pod was first seen to be behind.
     behind_since: BTreeMap<String, Instant>,
-    /// The UIDs of the old pods in which the command `stop` has run.
-    stopped: BTreeSet<String>,
+    stop_signals: StopSignals,
 }
 
 impl<'a> Removal<'a> {
@@ -52,7 +49,7 @@ impl<'a> Removal<'a> {
             accepts_outage: false,
             caught_up: BTreeSet::new(),
             behind_since: BTreeMap::new(),
-            stopped: BTreeSet::new(),
+            stop_signals: StopSignals::new(),
         }
     }
 
@@ -63,7 +60,9 @@ impl<'a> Removal<'a> {
         }
         let mut pods = BTreeMap::new();
         for (ordinal, pod) in &view.pods {
-            self.stop_server(pod).await;
+            if let Some(policy) = self.policy {
+                self.stop_signals.send_if_due(self.set, policy, pod).await;
+            }
             let is_updated = is_updated(view, pod);
             let mut unsettled = unavailable(pod);
             if unsettled.is_none() && is_updated {
@@ -82,19 +81,6 @@ impl<'a> Removal<'a> {
             .into());
         }
         take(step, self.set, view).await
-    }
-
-    /// Stops a server that gets no signal, as the controller would. A `preStop` gets the first half of the grace period.
-    async fn stop_server(&mut self, pod: &Pod) {
-        let Some(policy @ Policy { stop: Some(stop), .. }) = self.policy else { return };
-        let Ok(deadline) = pod.deletion_timestamp().parse::<Timestamp>() else { return };
-        let has_handler = pod.spec().containers().iter().any(|container| container.pre_stop().is_some());
-        let half_period = SignedDuration::from_secs(pod.deletion_grace_seconds() / 2);
-        let is_due = !has_handler || deadline.duration_since(now()) <= half_period;
-        if is_due && self.stopped.insert(pod.uid().to_owned()) {
-            // The pod may be gone already.
-            drop(self.set.run(&Script::poll(policy, "stop", stop), pod.name()).await);
-        }
     }
 
     /// Why the next pod has to wait for this new one, as a clause.

@@ -1,10 +1,15 @@
 //! The steps by which a command restarts one pod at a time, as `guardian_core::request::first_restart` decides them.
 
 use guardian_cluster::revision::REVISION;
+use guardian_core::policy::Policy;
 use guardian_core::request::first_restart::{self, Step};
 use guardian_objects::{Pod, StatefulSet};
+use jiff::{SignedDuration, Timestamp};
+use std::collections::BTreeSet;
 
 use super::failure::Failure;
+use super::now;
+use super::script::Script;
 use super::set::Set;
 use super::settled::View;
 use super::wait::Found;
@@ -43,4 +48,26 @@ pub(crate) fn unavailable(pod: &Pod) -> Option<String> {
         return Some("is stopping".to_owned());
     }
     (!pod.is_ready()).then(|| "is not ready".to_owned())
+}
+
+/// The UIDs of the pods in which the policy's command `stop` has run.
+pub(crate) struct StopSignals(BTreeSet<String>);
+
+impl StopSignals {
+    pub(crate) const fn new() -> Self {
+        Self(BTreeSet::new())
+    }
+
+    /// Stops a server that gets no signal, as the controller would. A `preStop` gets the first half of the grace period.
+    pub(crate) async fn send_if_due(&mut self, set: &Set, policy: &Policy, pod: &Pod) {
+        let Some(stop) = &policy.stop else { return };
+        let Ok(deadline) = pod.deletion_timestamp().parse::<Timestamp>() else { return };
+        let has_handler = pod.spec().containers().iter().any(|container| container.pre_stop().is_some());
+        let half_period = SignedDuration::from_secs(pod.deletion_grace_seconds() / 2);
+        let is_due = !has_handler || deadline.duration_since(now()) <= half_period;
+        if is_due && self.0.insert(pod.uid().to_owned()) {
+            // The pod may be gone already.
+            drop(set.run(&Script::poll(policy, "stop", stop), pod.name()).await);
+        }
+    }
 }

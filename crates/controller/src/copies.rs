@@ -22,8 +22,9 @@ use kube::Client;
 /// The most pods that are worked on at a time. Each copy sends about 1 MB through the API server.
 const AT_ONCE: usize = 8;
 
-/// The pause after a connection has failed.
+/// The pause after a connection has failed. It grows while the failure lasts, because each attempt writes to the pod's annotation.
 const RETRY: SignedDuration = SignedDuration::from_secs(5);
+const LONGEST_PAUSE: SignedDuration = SignedDuration::from_mins(5);
 
 /// A container that has just started often refuses an exec, so only a failure that lasts this long is reported.
 const PATIENCE: SignedDuration = SignedDuration::from_secs(30);
@@ -166,7 +167,8 @@ impl Work {
             Ok(()) => self.vanished.clear(),
             Err(why) => {
                 let why = format!("the runner cannot be copied into pod {pod}, or removed from it: {why}");
-                self.failure = Some(Failure { since, next_attempt: now.saturating_add(RETRY).unwrap_or(now), why });
+                let pause = (now.duration_since(since) / 2).clamp(RETRY, LONGEST_PAUSE);
+                self.failure = Some(Failure { since, next_attempt: now.saturating_add(pause).unwrap_or(now), why });
             }
         }
     }

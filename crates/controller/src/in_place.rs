@@ -50,7 +50,9 @@ pub(super) async fn keep(key: &SetKey, set: &StatefulSet, context: &Context) -> 
 
 async fn try_to_keep(key: &SetKey, set: &StatefulSet, context: &Context) -> Result<Standing, ApiError> {
     let marked = set.in_place_policy();
-    if marked.is_none() && set.is_written() || set.metadata.deletion_timestamp.is_some() {
+    // A tool that replaces the StatefulSet drops the mark, but the old pods still need it.
+    let needs_no_mark = marked.is_none() && set.is_written() && !context.cluster.has_pod_in_place(key, set);
+    if needs_no_mark || set.metadata.deletion_timestamp.is_some() {
         return Ok(Standing::Settled(None));
     }
     let guard = context.cluster.guard(set);

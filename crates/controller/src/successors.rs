@@ -24,7 +24,7 @@ pub(super) async fn notice(key: &SetKey, set: &StatefulSet, context: &Context) -
         return Ok(None);
     }
     let names = ledgers.beside(key);
-    let own = if set.is_written() || names.contains(&key.name) {
+    let own = if set.is_guarded() || names.contains(&key.name) {
         // The pass says why it cannot be read.
         let Ok(own) = ledgers.state(key, &footprint.uid).await else { return Ok(Some(LOOK_AGAIN)) };
         own
@@ -60,7 +60,7 @@ pub(super) async fn notice(key: &SetKey, set: &StatefulSet, context: &Context) -
         if !is_cache {
             succession::notice(&key.namespace, footprint, &around, &mut state, now);
         }
-        if set.is_written() && (set.has_ready_pod() || state.data.home.is_some()) {
+        if set.is_guarded() && (set.has_ready_pod() || state.data.home.is_some()) {
             succession::remember(footprint, |name| cluster.claim(key, name), &mut state, now);
         }
         state.data

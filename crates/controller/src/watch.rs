@@ -325,6 +325,12 @@ impl Cluster {
         self.policies.lock().known().allows_in_place(namespace, &policy.digest)
     }
 
+    /// Whether a pod of a StatefulSet is guarded in place.
+    pub(super) fn has_pod_in_place(&self, key: &SetKey, set: &StatefulSet) -> bool {
+        let mut pods = self.known_pods(key, set.ordinals()).into_iter().filter_map(|(_, pod, _)| pod);
+        pods.any(|pod| pod.metadata.annotations.as_ref().is_some_and(|all| all.contains_key(names::COPIED_RUNNERS)))
+    }
+
     /// Whether the guardian is enabled in the namespace, and it is not being deleted.
     pub(super) fn is_enabled(&self, namespace: &str) -> bool {
         self.enabled(namespace).is_some()

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use guardian_objects::Termination;
 use guardian_objects::{Pod, names};
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
@@ -115,7 +116,7 @@ impl CopiedRunners {
     pub fn begin(&self, pod: &Pod, container: &str, version: &str, now: Timestamp) -> Option<CopiedRunner> {
         let status = pod.status_of(container).filter(|status| status.is_running())?;
         let container_id = status.container_id()?;
-        let ended = status.last_termination().and_then(|ended| ended.finished_at());
+        let ended = status.last_termination().filter(|ended| was_stopped(ended)).and_then(Termination::finished_at);
         let earlier = self.0.get(container);
         let early_ends = earlier.map_or(0, |earlier| earlier.early_ends_before(container_id, ended));
         let state = if early_ends >= MOST_EARLY_ENDS { CopyState::Failed(stopped(pod)) } else { CopyState::Begun };
@@ -132,7 +133,7 @@ impl CopiedRunners {
 }
 
 impl CopiedRunner {
-    /// The count for the next copy. `ended` is the end of the container's last run.
+    /// The count for the next copy. `ended` is the end of the container's last run, if that was stopped from outside.
     fn early_ends_before(&self, container_id: &str, ended: Option<Timestamp>) -> u32 {
         if self.container_id == container_id || self.early_ends >= MOST_EARLY_ENDS {
             return self.early_ends;
@@ -142,9 +143,14 @@ impl CopiedRunner {
     }
 }
 
+/// A security tool stops or kills a container. A server that fails by itself, or for lack of memory, still needs the runner.
+fn was_stopped(ended: &Termination) -> bool {
+    matches!(ended.exit_code(), Some(0 | 137 | 143)) && ended.reason() != "OOMKilled"
+}
+
 fn stopped(pod: &Pod) -> String {
     format!(
-        "it has ended twice soon after the runner was copied into it, and a security tool may kill it for that. If the cause was another \
+        "it was stopped twice soon after the runner was copied into it, and a security tool may kill it for that. If the cause was another \
          one, run `kubectl -n {} annotate pod {} --overwrite {}={{}}`",
         pod.namespace(),
         pod.name(),

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use guardian_core::ledger::Verdict;
 use guardian_e2e::{Done, Namespace, Outcome, container_id, is_guarded, namespace, policy, shell_within, uid, until};
+use guardian_e2e::{Failure, eventually};
 use guardian_objects::names;
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
@@ -66,6 +67,12 @@ async fn one_apply_guards_postgres_under_writes_and_nothing_restarts_until_it_is
             until_status(ns, SET, "").await?;
             let upgrade = ns.kubectl.run(&["set", "image", "statefulset", SET, "postgres=postgres:17"]).await?;
             assert!(upgrade.stderr.contains("cannot open the data of PostgreSQL 15"), "{upgrade:?}");
+            let scale_out = ["scale", "statefulset", SET, "--replicas=2", "--dry-run=server"];
+            eventually("a second server is refused", async || {
+                let scaled = ns.kubectl.run(&scale_out).await?;
+                if scaled.stderr.contains("allow-empty-start") { Ok(()) } else { Err(Failure::Unexpected(scaled.stdout)) }
+            })
+            .await?;
             for command in ["backup create", "backup base"] {
                 bucket.shell(&format!("guardian {command} -n {} {SET}", ns.name)).await?.ok()?;
             }

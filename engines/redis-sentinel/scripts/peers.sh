@@ -41,6 +41,17 @@ with_dead_entries() { list_lengths | awk -v live="$live_count" '$3 > live { prin
 # Sentinels that are cut off from the majority must not forget it, or they could elect a second primary.
 may_forget() { [ "$group_flags" = master ] && [ "$live_count" -ge 3 ] && [ "$live_count" -ge "$(quorum)" ]; }
 
+# A reset also forgets a former primary that is away, and Sentinel could not demote it at its return. A Sentinel in another pod may
+# watch several StatefulSets, so a replica that is down counts as away if it has a name under which it can return.
+are_all_back() {
+  [ "$(reachable_replicas | awk 'END { print NR }')" -ge $((GUARDIAN_REPLICAS - 1)) ] || return 1
+  if [ -z "${HOOK_SENTINEL_HOST:-}" ]; then
+    [ "$live_count" -ge "$GUARDIAN_REPLICAS" ]
+  else
+    records "$(sentinel replicas "$group")" ip flags | awk '$2 ~ "_down" && $1 ~ "[a-z]" && $1 !~ ":" { exit 1 }'
+  fi
+}
+
 # has_relearned HOST PORT REPLICAS
 has_relearned() {
   [ "$(group_field "$1" "$2" num-other-sentinels)" -ge $((live_count - 1)) ] && [ "$(group_field "$1" "$2" num-slaves)" -ge "$3" ]

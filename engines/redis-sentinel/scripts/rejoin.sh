@@ -28,7 +28,7 @@ forget_previous_sentinel() {
   for _ in 1 2 3 4 5; do
     find_live_sentinels
     [ -n "$(with_dead_entries)" ] || return 0
-    if may_forget; then forget_dead_sentinels; return; fi
+    if may_forget && are_all_back; then forget_dead_sentinels; return; fi
     sleep 2
   done
 }

@@ -13,5 +13,5 @@ case $GUARDIAN_HOOK in
   metrics.*) if may_forget; then with_dead_entries | awk 'END { print NR }'; else echo 0; fi;;
   *)
     may_forget || fail "No Sentinel is reset during a failover, or while fewer than three of them, or fewer than their quorum, are running"
-    forget_dead_sentinels;;
+    if are_all_back; then forget_dead_sentinels; else echo 'No Sentinel is reset until all pods are back.'; fi;;
 esac

@@ -39,7 +39,9 @@ const SENTINELS: &str = r#"case $* in
 esac"#;
 
 fn forgetting() -> Script {
-    Script::of("redis-sentinel", "sentinels.sh", "tasks.forget-dead-sentinels").stub("redis-cli", SENTINELS)
+    Script::of("redis-sentinel", "sentinels.sh", "tasks.forget-dead-sentinels")
+        .stub("redis-cli", SENTINELS)
+        .env("GUARDIAN_REPLICAS", "2")
 }
 
 #[test]
@@ -50,6 +52,11 @@ fn only_sentinels_that_count_dead_ones_are_reset() {
         "s-2 -p 26379 -e sentinel reset",
     ]);
     forgetting().env("OTHERS", "2").run().succeeds().never_calls("sentinel reset");
+}
+
+#[test]
+fn no_sentinel_forgets_a_former_primary_that_is_away() {
+    forgetting().env("GUARDIAN_REPLICAS", "5").run().says("until all pods are back").never_calls("sentinel reset");
 }
 
 #[test]

@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use guardian_core::copied_runners::CopiedRunners;
 use guardian_core::in_place;
 use guardian_core::policy::Update;
 use guardian_core::request::Progress;
@@ -18,9 +19,11 @@ use jiff::SignedDuration;
 use super::member::Member;
 use super::progress::{has_begun, is_needed, is_written};
 use super::{running_pods, trial};
+use crate::plumbing::emptied;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::now;
 use crate::plumbing::removal::{self, Removal};
+use crate::plumbing::restart::StopSignals;
 use crate::plumbing::restart::{is_updated, take, unavailable};
 use crate::plumbing::set::Set;
 use crate::plumbing::settled::View;
@@ -108,9 +111,10 @@ async fn pods(member: &Member, report: &mut impl FnMut(&str)) -> Result<Option<S
         return Ok(None);
     }
     let mut tried = BTreeSet::new();
+    let mut stop_signals = StopSignals::new();
     if has_begun(&set) || !member.is_updated_by_controller() {
         until_webhook_writes(&set, first_restart::begin).await?;
-        return wait::follow(report, async || step(member, &mut tried).await).await;
+        return wait::follow(report, async || step(member, &mut tried, &mut stop_signals).await).await;
     }
     if !is_written(&set.object) {
         running_pods::until_labelled(member, report).await?;
@@ -120,6 +124,7 @@ async fn pods(member: &Member, report: &mut impl FnMut(&str)) -> Result<Option<S
     let mut watch = update::Watch::default();
     wait::follow(report, async || {
         let view = set.view().await?;
+        stop_servers(member, &view, &mut stop_signals).await;
         if let Some(obstacle) = obstacle(member, &view, &mut tried).await {
             return Ok(Found::Done(Some(obstacle)));
         }
@@ -191,8 +196,22 @@ async fn obstacle(member: &Member, view: &View, tried: &mut BTreeSet<String>) ->
     None
 }
 
-async fn step(member: &Member, tried: &mut BTreeSet<String>) -> Result<Found<Option<String>>, Failure> {
+/// The controller can stop a server only through the runner, so this command does that in the other pods.
+async fn stop_servers(Member { set, policy, .. }: &Member, view: &View, stop_signals: &mut StopSignals) {
+    for pod in view.pods.values().filter(|pod| !in_place::has_runner_volume(pod)) {
+        if CopiedRunners::place_in(pod, emptied::container(set, policy, None)).is_none() {
+            stop_signals.send_if_due(set, policy, pod).await;
+        }
+    }
+}
+
+async fn step(
+    member: &Member,
+    tried: &mut BTreeSet<String>,
+    stop_signals: &mut StopSignals,
+) -> Result<Found<Option<String>>, Failure> {
     let view = member.set.view().await?;
+    stop_servers(member, &view, stop_signals).await;
     if let Some(obstacle) = obstacle(member, &view, tried).await {
         return Ok(Found::Done(Some(obstacle)));
     }

@@ -166,7 +166,8 @@ pub fn of_new(
 /// Whether a policy can guard the running pods of a StatefulSet. The webhook has to be willing to write that policy into its template.
 #[must_use]
 pub fn fits_in_place(set: &StatefulSet, policy: Arc<Policy>) -> bool {
-    if in_place::obstacle(set, &policy).is_some() {
+    // Once the template has the guardian's part, it no longer describes the old pods.
+    if record(set).is_none() && in_place::obstacle(set, &policy).is_some() {
         return false;
     }
     let facts = facts(set.namespace(), [(policy.name.clone(), policy)].into());

@@ -113,7 +113,7 @@ fn a_policy_that_the_webhook_would_not_write_guards_no_running_pod() {
 /// A pod whose container runs with this ID, and has last ended at this time.
 fn pod(container_id: &str, ended: Timestamp) -> Pod {
     let status = json!({
-        "name": "db", "containerID": container_id, "state": {"running": {}}, "lastState": {"terminated": {"finishedAt": ended}},
+        "name": "db", "containerID": container_id, "state": {"running": {}}, "lastState": {"terminated": {"finishedAt": ended, "exitCode": 137}},
     });
     Pod::from_json(json!({"metadata": {"name": "db-0", "namespace": "shop"}, "status": {"containerStatuses": [status]}}))
 }

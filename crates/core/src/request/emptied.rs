@@ -114,9 +114,30 @@ impl Pod {
 /// Why a pod that restarts would be no member afterwards, in sentences.
 #[must_use]
 pub fn outage(pods: &[Pod]) -> Option<String> {
-    let of_pod =
-        |pod: &Pod| Some(format!("{} would not come back from a restart. {}", pod.name, pod.error_of_inspect(NAMED_BY_ADDRESS)?));
+    let of_pod = |pod: &Pod| {
+        if pod.inspect.is_empty() && pods.len() > 1 && pod.spec.containers().iter().any(advertises_own_address) {
+            return Some(format!(
+                "{} may not come back from a restart, because it gives the other members the IP address of its pod.",
+                pod.name
+            ));
+        }
+        Some(format!("{} would not come back from a restart. {}", pod.name, pod.error_of_inspect(NAMED_BY_ADDRESS)?))
+    };
     pods.iter().filter(|pod| pod.restarts).find_map(of_pod)
+}
+
+/// The official image of etcd has no shell, so only its manifest shows its peer URL.
+fn advertises_own_address(container: &Container) -> bool {
+    let words = container.command_and_args();
+    let after_option = words.windows(2).filter_map(|pair| match pair {
+        ["--initial-advertise-peer-urls", value] => Some(*value),
+        _ => None,
+    });
+    let in_option = words.iter().filter_map(|word| word.strip_prefix("--initial-advertise-peer-urls="));
+    let in_variable = container.env().iter().filter(|variable| variable.name() == "ETCD_INITIAL_ADVERTISE_PEER_URLS");
+    let urls = Vec::from_iter(after_option.chain(in_option).chain(in_variable.filter_map(|variable| variable.value())));
+    let mut addresses = container.env().iter().filter(|variable| variable.field_path() == "status.podIP");
+    addresses.any(|address| urls.iter().any(|url| url.contains(&format!("$({})", address.name()))))
 }
 
 /// The data folder of a pod, if its `spec` shows that.

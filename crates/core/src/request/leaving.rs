@@ -214,8 +214,12 @@ pub fn take_back(set: &StatefulSet, earlier: Option<&Pod>) -> Value {
 #[must_use]
 pub fn returns_to(set: &StatefulSet, pod: &Pod) -> bool {
     let is_before_restart = pod.annotation(names::RESTARTED_AT) != set.template().annotation(names::RESTARTED_AT);
-    let has_same_images = set.pod_spec().containers().iter().all(|own| pod.spec().container(own.name()).image() == own.image());
-    is_before_restart && has_same_images && !in_place::has_runner_volume(pod)
+    let starts_alike = |own: &Container| {
+        let running = pod.spec().container(own.name());
+        let has_same_program = running.image() == own.image() && running.command_and_args() == own.command_and_args();
+        has_same_program && own.env().iter().all(|variable| running.env().contains(variable))
+    };
+    is_before_restart && set.pod_spec().containers().iter().all(starts_alike) && !in_place::has_runner_volume(pod)
 }
 
 /// Whether a pod does not come up by itself, so that waiting for it is useless, and replacing it interrupts nothing.

@@ -3,6 +3,7 @@
 use guardian_objects::{Container, Handler, StatefulSet, names};
 
 use crate::guard_status;
+use crate::recognition::StoredData;
 
 /// What the `preStop` handlers of a pod template do.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -30,7 +31,11 @@ impl PreStop {
     }
 
     fn of_containers(set: &StatefulSet) -> Self {
-        set.pod_spec().containers().iter().filter_map(Container::pre_stop).map(Self::of_handler).max().unwrap_or_default()
+        // The handler of a sidecar neither stops the server nor delays its signal.
+        let server = StoredData::of(set.template()).map(|stored| stored.container.name());
+        let may_be_server = |container: &&Container| server.is_none_or(|name| name == container.name());
+        let handlers = set.pod_spec().containers().iter().filter(may_be_server).filter_map(Container::pre_stop);
+        handlers.map(Self::of_handler).max().unwrap_or_default()
     }
 
     fn of_handler(handler: &Handler) -> Self {
@@ -70,6 +75,10 @@ mod tests {
             let containers = json!([{"name": "db", "lifecycle": lifecycle}]);
             let set = StatefulSet::from_json(json!({"spec": {"template": {"spec": {"containers": containers}}}}));
             assert_eq!(PreStop::of(&set), expected, "{handler}");
+
+            let beside_server = json!([{"name": "db", "image": "redis:7"}, {"name": "proxy", "lifecycle": lifecycle}]);
+            let set = StatefulSet::from_json(json!({"spec": {"template": {"spec": {"containers": beside_server}}}}));
+            assert_eq!(PreStop::of(&set), PreStop::None, "{handler}");
         }
     }
 }

@@ -147,3 +147,15 @@ fn the_first_rollout_is_a_guarded_update_and_ends_the_mark() {
         assert!(is_labelled(&stage, 0) && is_labelled(&stage, 1));
     });
 }
+
+#[test]
+fn a_rollout_that_drops_the_mark_leaves_the_old_pods_guarded() {
+    play(async |stage| {
+        guard(&stage).await;
+        stage.annotate_set(names::IN_PLACE, None);
+        stage.inject(true);
+        seconds(30).await;
+        assert!(is_marked(&stage) && is_labelled(&stage, 0));
+        assert_eq!(stage.runner.copies.count(), 2);
+    });
+}

@@ -173,3 +173,18 @@ fn a_claim_above_the_volume_of_the_image_keeps_nothing_unless_the_pod_says_so() 
     assert!(loss(&set, &[running("")]).contains("hides the PVC"));
     assert_eq!(loss(&set, &[running("ok: It is on a volume.")]), "");
 }
+
+#[test]
+fn an_etcd_without_a_shell_is_not_restarted_if_its_manifest_names_it_by_its_address() {
+    let address = json!({"name": "IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}});
+    let cases = [
+        (json!(["--initial-advertise-peer-urls=http://$(IP):2380"]), true),
+        (json!(["--initial-advertise-peer-urls", "http://$(IP):2380"]), true),
+        (json!(["--initial-advertise-peer-urls=http://$(HOSTNAME).etcd:2380", "--listen-peer-urls=http://$(IP):2380"]), false),
+    ];
+    for (args, is_refused) in cases {
+        let spec = PodSpec::from_json(json!({"containers": [{"name": "etcd", "args": args, "env": [address]}]}));
+        let pod = Pod { restarts: true, spec, ..Pod::default() };
+        assert_eq!(outage(&[pod.clone(), pod]).is_some(), is_refused, "{args}");
+    }
+}

@@ -64,15 +64,17 @@ impl<'a> ImageTrial<'a> {
         let image_id = |container: &Container| Some(trial.status_of(container.name())?.image_id()).filter(|id| !id.is_empty());
         if trial.spec().containers().iter().all(|container| image_id(container).is_some()) {
             let server = self.server()?;
-            return Some(self.compare(server, image_id(server)?));
+            return Some(self.compare(server, trial, image_id(server)?));
         }
         let why = trial.status_message().unwrap_or("the pod has ended without a result");
         trial.has_ended().then(|| Outcome::Unknown(why.to_owned()))
     }
 
-    fn compare(&self, server: &Container, pulled_id: &str) -> Outcome {
+    fn compare(&self, server: &Container, trial: &Pod, pulled_id: &str) -> Outcome {
         let image = server.image();
-        let runs_it = |pod: &&Pod| pod.is_ready() && pod.spec().container(server.name()).image() == image;
+        // A webhook may give every pod the name of a mirror.
+        let names = [image, trial.spec().container(server.name()).image()];
+        let runs_it = |pod: &&Pod| pod.is_ready() && names.contains(&pod.spec().container(server.name()).image());
         let Some(witness) = [self.restarted].into_iter().chain(self.pods.iter().copied()).find(runs_it) else {
             return Outcome::Fails(format!(
                 "its template names {image}, which no ready pod runs. Finish that update, or take it back"
