@@ -53,9 +53,9 @@ lint: tools ## Format, clippy, ShellCheck, actionlint, dependencies, lock files,
 sample = SWEEP_ONE_IN=30 PROPTEST_CASES=50
 test_programs = admission integration rotate runner
 later_libraries = stateful-guardian guardian-bench-core guardian-bench-admission
-later_tests = lifecycle::tests::model exchange::model after_any_fault any_call every_command_of_ours
+later_tests = tests::model exchange::model after_any_fault any_call every_command_of_ours
 # These need further programs, or are the largest models.
-only_in_unit = in_lua with_jq lifecycle::tests::model::tests::running whoever_wrote_it_meanwhile two_faults_reveal a_replica_that_goes_meanwhile
+only_in_unit = in_lua with_jq tests::model::tests::running whoever_wrote_it_meanwhile two_faults_reveal a_replica_that_goes_meanwhile
 packages = --locked --workspace --exclude guardian-e2e --exclude guardian-script-tests
 libraries = $(packages) $(later_libraries:%=--exclude %)
 inside = MAKEFLAGS= $(sample) cargo test $(libraries) --lib
@@ -112,21 +112,22 @@ monitoring: ## The alerts in promtool, which is fetched where it is missing
 kubectl-tables: ## Are the tables in tests/kubectl what kubectl reads? The tests compare the guardian with them
 	cd tests/kubectl && go run . check
 
-properties = admission::tests::properties lifecycle::tests::property role::tests::whatever rehearse::tests::whatever metric::tests::served::whatever
+pure = $(addprefix --package guardian-,policy ledger recognition admission lifecycle restart backup status advice)
+properties = tests::properties tests::property role::tests::whatever simulation::tests::whatever metric::tests::served::whatever
 # The properties and the models share an optimised build, because so many cases take hours with a debug build.
 properties: ## The properties over 100,000 cases each, other ones each time (`make unit`: a few thousand, always the same)
 	export PROPTEST_RNG_SEED=$$RANDOM$$RANDOM && echo "PROPTEST_RNG_SEED=$$PROPTEST_RNG_SEED" && \
-	CARGO_PROFILE_DEV_OPT_LEVEL=2 PROPTEST_CASES=100000 cargo test -p guardian-core --locked --lib --target-dir $(built)/optimised -- $(properties)
+	CARGO_PROFILE_DEV_OPT_LEVEL=2 PROPTEST_CASES=100000 cargo test $(pure) --locked --lib --target-dir $(built)/optimised -- $(properties)
 
 model: ## Every order in which some faults can come to a small set, explored (`make unit`: fewer of them)
-	CARGO_PROFILE_DEV_OPT_LEVEL=2 cargo test -p guardian-core --locked --lib --target-dir $(built)/optimised -- lifecycle::tests::model --ignored --nocapture
+	CARGO_PROFILE_DEV_OPT_LEVEL=2 cargo test $(pure) --locked --lib --target-dir $(built)/optimised -- tests::model --ignored --nocapture
 
 # Without the tests that take many seconds each, and with fewer cases of the properties: a mutant that only they would reveal survives.
-mutants: ## Small changes of the core that no test notices: make mutants MUTANTS="--file 'crates/core/src/lifecycle/**'"
+mutants: ## Small changes of the pure crates that no test notices: make mutants MUTANTS="--file 'crates/lifecycle/src/**'"
 	@e2e/tools.sh $(cache)/tools cargo-mutants
 	@mkdir -p $(built)
 	SWEEP_ONE_IN=30 PROPTEST_CASES=100 nice -n 19 env -u CARGO_TARGET_DIR -u CARGO_INCREMENTAL \
-	  cargo mutants --package guardian-core --output $(built) $(MUTANTS)
+	  cargo mutants $(pure) --output $(built) $(MUTANTS)
 
 fuzz: ## Each fuzz target for SECONDS (60), all at once
 	fuzz/run.sh -- -max_total_time=$(or $(SECONDS),60)

@@ -31,7 +31,8 @@ suite backup-and-restore       200 fixed
 suite lost-node                130 fixed
 
 # The models, the fault sweeps and the properties with all their cases.
-stage unit                     710 1 "make unit ONLY='package(guardian-core) or package(guardian-objects) or package(guardian-testing)'"
+pure='objects|policy|ledger|recognition|admission|lifecycle|restart|backup|status|advice'
+stage unit                     710 1 "make unit ONLY='package(/^guardian-($pure|testing)\$\$/)'"
 stage monitoring                80 1 'make monitoring'
 stage kubectl-tables            10 1 'make kubectl-tables'
 stage browser                   60 1 'make browser'

@@ -24,7 +24,7 @@ RUSTFLAGS="${flags[*]}" cargo build --locked --manifest-path fuzz/Cargo.toml --t
 rm -rf "$work/seeds"
 mkdir -p "$work"/{artifacts,seeds/{review,policy,template,runner}} "$work"/corpus/{review,policy,template,runner}
 export SEEDS=$work/seeds/review                      # the target writes them itself
-cp crates/core/src/policy/testdata/{whole.yaml,bad/*.yaml} "$work/seeds/policy/"
+cp crates/policy/src/testdata/whole.yaml crates/admission/src/tests/bad_policies/*.yaml "$work/seeds/policy/"
 cp fuzz/seeds/runner/* "$work/seeds/runner/"
 
 # Reviews have at most a few dozen KiB in practice, and policies a few. 512 MiB is ten times what a target needs with its corpus. Inputs

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
 
-use guardian_core::policy::Engine;
 use guardian_generator::Released;
 use guardian_objects::names;
+use guardian_policy::Engine;
 use serde_json::{Value, json};
 
 use crate::page::root;

@@ -1,6 +1,6 @@
 //! Reads the ledger of a StatefulSet and the guardian's Events.
 
-use guardian_core::ledger::{self, Ledger, Record, Verdict};
+use guardian_ledger::{Ledger, Record, Verdict};
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::api::events::v1::Event;
 use kube::api::ListParams;
@@ -16,7 +16,7 @@ impl Namespace {
     /// # Errors
     /// If there is none, or it is invalid.
     pub async fn ledger(&self, set: &str) -> Outcome<Ledger> {
-        read(&self.api::<ConfigMap>().get(&ledger::name_for(set)).await?).map_err(Failure::Unexpected)
+        read(&self.api::<ConfigMap>().get(&guardian_ledger::name_for(set)).await?).map_err(Failure::Unexpected)
     }
 
     /// Watches the ledger of a StatefulSet until `look` succeeds.
@@ -24,7 +24,7 @@ impl Namespace {
     /// # Errors
     /// If that takes too long.
     pub async fn until_ledger(&self, set: &str, what: &str, look: impl Fn(&Ledger) -> Result<(), String>) -> Outcome<Ledger> {
-        let map = until(&self.api::<ConfigMap>(), &ledger::name_for(set), what, |map| look(&read(map)?)).await?;
+        let map = until(&self.api::<ConfigMap>(), &guardian_ledger::name_for(set), what, |map| look(&read(map)?)).await?;
         read(&map).map_err(Failure::Unexpected)
     }
 

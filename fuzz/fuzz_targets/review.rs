@@ -4,7 +4,7 @@
 use std::path::Path;
 use std::sync::LazyLock;
 
-use guardian_core::admission::{Decision, Review, ClusterFacts, judge, validate};
+use guardian_admission::{Decision, Review, ClusterFacts, judge, validate};
 use guardian_fuzz::{patched, reviews, settings, facts};
 use jiff::Timestamp;
 use libfuzzer_sys::fuzz_target;

@@ -7,7 +7,7 @@
 
 use std::sync::LazyLock;
 
-use guardian_core::admission::{Decision, Reason, ClusterFacts};
+use guardian_admission::{Decision, Reason, ClusterFacts};
 use guardian_fuzz::{created, reviews, facts};
 use libfuzzer_sys::fuzz_target;
 use serde_json::{Value, json};

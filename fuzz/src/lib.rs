@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
-use guardian_core::admission::{ClusterFacts, Review, Settings, Verdict, judge};
-use guardian_core::policy::{self, Policy};
+use guardian_admission::{ClusterFacts, Review, Settings, Verdict, judge};
+use guardian_policy::Policy;
 use serde_json::Value;
 
 /// The namespaces in the golden files.
@@ -28,7 +28,7 @@ const POLICIES: [&str; 3] = [
 pub fn facts(which: usize) -> ClusterFacts {
     let body = POLICIES[which % POLICIES.len()];
     let text = format!("apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\n{body}");
-    let policy = policy::parse("policy", &BTreeMap::from([("policy.yaml".to_owned(), text)])).expect("a valid policy");
+    let policy = guardian_policy::parse("policy", &BTreeMap::from([("policy.yaml".to_owned(), text)])).expect("a valid policy");
     let policies: BTreeMap<String, Arc<Policy>> = BTreeMap::from([(policy.name.clone(), Arc::new(policy))]);
     let policies = NAMESPACES.into_iter().map(|namespace| (namespace.to_owned(), policies.clone())).collect();
     ClusterFacts { policies, priority_classes: Some(BTreeSet::from(["critical".to_owned()])), ..ClusterFacts::default() }
@@ -37,10 +37,10 @@ pub fn facts(which: usize) -> ClusterFacts {
 /// The bodies of the webhook calls in the golden cases, by case.
 ///
 /// # Panics
-/// If a file is not what `crates/core/tests/admission.rs` describes.
+/// If a file is not what `crates/admission/tests/admission.rs` describes.
 #[must_use]
 pub fn reviews() -> BTreeMap<String, Value> {
-    let testdata = Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates/core/src/admission/testdata");
+    let testdata = Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates/admission/src/testdata");
     let files = std::fs::read_dir(&testdata).expect("the golden cases");
     let names = files.map(|entry| entry.expect("an entry").file_name().into_string().expect("a name"));
     let case = |name: &str| name.strip_suffix(".review.json").or_else(|| name.strip_suffix(".changes.json")).map(str::to_owned);

@@ -1,7 +1,7 @@
 //! `guardian adopt`: a person decides whether the volumes of a StatefulSet hold cluster data.
 
-use guardian_core::ledger::Adopted;
-use guardian_core::request::adopt::Volume;
+use guardian_ledger::Adopted;
+use guardian_lifecycle::request::adopt::Volume;
 
 use super::flags::target::Target;
 use super::output::confirm::confirm;

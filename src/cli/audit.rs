@@ -4,7 +4,7 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 
 use futures::StreamExt as _;
-use guardian_core::yaml;
+use guardian_objects::yaml;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
@@ -14,7 +14,6 @@ use crate::ops::audit::{self, Entry, Filter, Source};
 use crate::plumbing::connection::{Connection, runtime};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::now;
-use guardian_core::known;
 
 /// Show what the webhook decided, from the audit trail in its log
 ///
@@ -95,7 +94,7 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
                 say!(
                     "guardian: complete only since {}: earlier decisions may be missing, because nodes keep only the newest part of a log, and \
                      none of pods that are gone. To keep them all, collect the webhook's log",
-                    known::time(from)
+                    guardian_status::time(from)
                 );
             }
             print(args, sources, &filter, &mut out).await
@@ -201,7 +200,7 @@ fn row(entry: &Entry) -> String {
         said.push(format!("{} lines before this one were lost", f.dropped));
     }
     let operation = if f.dry_run { format!("{} dry", f.operation) } else { f.operation.clone() };
-    let time = known::time(entry.time);
+    let time = guardian_status::time(entry.time);
     let row = format!(
         "{time:<20}   {:<8}   {:<17}   {operation:<10}  {object:<40}   {}   {}",
         f.decision,

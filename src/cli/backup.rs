@@ -9,9 +9,9 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::{env, fs};
 
-use guardian_core::backup::jobs::WEEKLY;
-use guardian_core::backup::postgres::BaseSchedule;
-use guardian_core::backup::steps;
+use guardian_backup::jobs::WEEKLY;
+use guardian_backup::postgres::BaseSchedule;
+use guardian_ledger::backup_steps::{self, BACKUP, BASE, LOG};
 
 use crate::cli::flags::backup::{ClusterName, ProofFlags, RateLimit, StepFlags};
 use crate::cli::flags::target::Target;
@@ -20,11 +20,9 @@ use crate::ops::backup::step::Settings;
 use crate::ops::backup::{self, create, restic};
 use crate::plumbing::connection::{Connection, runtime};
 use crate::plumbing::failure::Failure;
-use crate::plumbing::isolation;
 use crate::plumbing::messages::printable;
-use crate::plumbing::new_claims;
 use crate::plumbing::set::Set;
-use guardian_core::backup::steps::{BACKUP, BASE, LOG};
+use crate::plumbing::{isolation, new_claims};
 
 /// Back up a database with restic, and prove that the backups restore
 #[derive(Debug, clap::Subcommand)]
@@ -71,7 +69,7 @@ pub(super) enum Command {
         #[command(flatten)]
         target: Target,
         /// Only if the log has a gap, or this schedule has been due at least 12 hours after the last base backup
-        #[arg(long, value_name = "SCHEDULE", value_parser = steps::schedule)]
+        #[arg(long, value_name = "SCHEDULE", value_parser = backup_steps::schedule)]
         if_due: Option<String>,
         /// With --if-due: only if the last base backup is a week old, or the records in the log since then are larger than it
         #[arg(long, env = WEEKLY, requires = "if_due")]

@@ -1,13 +1,13 @@
 //! `guardian disable`: ends the guardian's work in a namespace.
 
-use guardian_core::guard_status;
-use guardian_core::request::leaving::{self, Dependence};
+use guardian_admission::guard_status;
 use guardian_objects::StatefulSet;
+use guardian_restart::leaving::{self, Dependence};
 
 use super::flags::namespace::NamedNamespace;
 use super::output::confirm::confirm;
-use crate::ops::disable::unpin::Consent;
-use crate::ops::disable::{self, eject, reserves, unpin};
+use crate::ops::disable::unpin::{self, Consent};
+use crate::ops::disable::{self, eject, reserves};
 use crate::plumbing::cluster::Cluster;
 use crate::plumbing::connection::Connection;
 use crate::plumbing::failure::Failure;

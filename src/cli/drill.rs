@@ -5,9 +5,9 @@ mod report;
 use std::path::Path;
 use std::time::Duration;
 
-use guardian_core::drill::incident::Incident;
-use guardian_core::policy::Resource;
+use guardian_advice::drill::incident::Incident;
 use guardian_objects::quantity;
+use guardian_policy::Resource;
 
 use super::flags::files::Files;
 use super::flags::target::WithoutVolumes;

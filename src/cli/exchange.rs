@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use clap::{ArgMatches, Args as _, FromArgMatches as _, ValueEnum};
-use guardian_core::exchange::{self, Kind};
-use guardian_core::ledger::{Exchange, ExchangeStage, SideName};
+use guardian_backup::exchange;
+use guardian_ledger::{Exchange, ExchangeKind, ExchangeStage, SideName};
 
 use super::flags::duration;
 use super::flags::schedule::moved;
@@ -17,11 +17,11 @@ use crate::plumbing::failure::Failure;
 use crate::plumbing::now;
 use crate::plumbing::set::Set;
 
-const KINDS: [Kind; 2] = [Kind::Migration, Kind::Restore];
+const KINDS: [ExchangeKind; 2] = [ExchangeKind::Migration, ExchangeKind::Restore];
 
 #[derive(Debug)]
 pub(super) struct Args {
-    kind: Kind,
+    kind: ExchangeKind,
     action: Action,
     flags: Flags,
 }
@@ -91,9 +91,9 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
             Action::Undo => Box::pin(flags.turn_back(&cluster, namespace, last)).await?,
         };
         let result = match last.kind() {
-            Kind::Migration => Box::pin(migration::resume(&mut driver)).await?,
-            Kind::Restore if last.backup.is_some() => Box::pin(dump::resume(&mut driver)).await?,
-            Kind::Restore => Box::pin(restore::resume(&mut driver)).await?,
+            ExchangeKind::Migration => Box::pin(migration::resume(&mut driver)).await?,
+            ExchangeKind::Restore if last.backup.is_some() => Box::pin(dump::resume(&mut driver)).await?,
+            ExchangeKind::Restore => Box::pin(restore::resume(&mut driver)).await?,
         };
         anstream::println!("{result}");
         Box::pin(moved::follow(&driver)).await;
@@ -103,7 +103,10 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
 
 impl Flags {
     async fn take_over(&self, cluster: &Cluster, namespace: &str, exchange: &Exchange) -> Result<Driver, Failure> {
-        if exchange.kind() == Kind::Restore && exchange.target == SideName::New && exchange.stage < ExchangeStage::Swapping {
+        if exchange.kind() == ExchangeKind::Restore
+            && exchange.target == SideName::New
+            && exchange.stage < ExchangeStage::Swapping
+        {
             match exchange.backup {
                 Some(_) => drop(dump::find_backup(Set::open(cluster, namespace, exchange.new.primary()).await?, exchange).await?),
                 None => restore::require_archive(cluster, namespace, exchange).await?,
@@ -114,7 +117,7 @@ impl Flags {
 
     async fn turn_back(&self, cluster: &Cluster, namespace: &str, exchange: &Exchange) -> Result<Driver, Failure> {
         // What cannot be undone is refused before the question.
-        exchange.undone(now())?;
+        exchange::undone(exchange, now())?;
         if !exchange.is_open()
             && let Ok(set) = Set::open(cluster, namespace, &self.target.set).await
         {

@@ -6,13 +6,12 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 
 use anstyle::Style;
-use guardian_core::guard_status::State;
+use guardian_admission::guard_status::State;
 use guardian_objects::quantity::counted;
 use serde_json::{Value, json};
 
 use super::flags::set_name;
-use super::output::Output;
-use super::output::diff;
+use super::output::{Output, diff};
 use crate::ops::explain::{self, Explained};
 use crate::plumbing::connection::Connection;
 use crate::plumbing::failure::Failure;

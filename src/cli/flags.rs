@@ -13,12 +13,10 @@ pub(super) mod target;
 
 use std::time::Duration;
 
-use guardian_core::policy;
-
 /// Parses a duration of more than zero and at most `hours`.
 pub(super) fn duration(hours: u64) -> impl Fn(&str) -> Result<Duration, String> + Clone {
     move |text| {
-        let time = policy::duration(text).filter(|time| !time.is_zero() && *time <= Duration::from_hours(hours));
+        let time = guardian_policy::duration(text).filter(|time| !time.is_zero() && *time <= Duration::from_hours(hours));
         time.ok_or_else(|| {
             format!("write a whole number and a unit, such as 30s, 5m or 1h30m, of more than 0 and at most {hours}h")
         })

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 
-use guardian_core::ledger::{Episode, Ledger, Record};
+use guardian_ledger::{Episode, Ledger, Record};
 use guardian_objects::ordinal;
+use guardian_status::{Operation, time};
 use serde_json::{Value, json};
 
 use super::flags::target::Target;
@@ -16,7 +17,6 @@ use crate::plumbing::cluster::Cluster;
 use crate::plumbing::connection::Connection;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::printable;
-use guardian_core::known::{Operation, time};
 
 /// Show what happened to a StatefulSet, and what the guardian did about it
 ///

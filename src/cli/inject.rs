@@ -2,9 +2,8 @@
 
 use std::io;
 
-use guardian_core::admission::{Reason, Settings, Verdict};
-use guardian_core::yaml;
-use guardian_objects::StatefulSet;
+use guardian_admission::{Reason, Settings, Verdict};
+use guardian_objects::{StatefulSet, yaml};
 
 use super::flags::files::Files;
 use super::output::{diff, stdout};

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::io::{self, Write};
 
 use anstyle::{AnsiColor, Style};
-use guardian_core::finding::Severity;
-use guardian_core::lint::Rule;
 use guardian_objects::quantity::counted;
+use guardian_policy::finding::Severity;
+use guardian_recognition::rules::Rule;
 use serde_json::{Value, json};
 
 use super::flags::files::Files;

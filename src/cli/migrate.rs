@@ -4,10 +4,9 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use guardian_core::backup::inventory::in_units;
-use guardian_core::exchange::VolumeChoices;
-use guardian_core::exchange::migration::{Report, Room, Times};
-use guardian_objects::quantity::counted;
+use guardian_backup::exchange::VolumeChoices;
+use guardian_backup::exchange::migration::{Report, Room, Times};
+use guardian_objects::quantity::{counted, in_units};
 use serde_json::{Value, json};
 
 use super::flags::schedule::moved;

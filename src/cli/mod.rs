@@ -29,13 +29,13 @@ mod lint;
 mod migrate;
 mod new;
 mod output;
-mod rehearse;
 mod replace;
 mod restore;
 mod run;
 mod scan;
 mod shed;
 mod shutdown;
+mod simulate;
 mod snapshot;
 mod start;
 pub(crate) mod status;
@@ -76,7 +76,7 @@ enum Command {
     New(new::Args),
     Inject(inject::Args),
     Lint(lint::Args),
-    Simulate(rehearse::Args),
+    Simulate(simulate::Args),
     Drill(drill::Args),
     Explain(explain::Args),
     Status(status::Args),
@@ -207,7 +207,7 @@ impl Cli {
             Command::New(args) => finish_printing(new::run(&args, connection)),
             Command::Inject(args) => finish(inject::run(&args, published)),
             Command::Lint(args) => finish(lint::run(&args)),
-            Command::Simulate(args) => finish(rehearse::run(&args).map(ExitCode::from)),
+            Command::Simulate(args) => finish(simulate::run(&args).map(ExitCode::from)),
             Command::Drill(args) => finish(drill::run(&args, connection).map(ExitCode::from)),
             Command::Explain(args) => finish_printing(explain::run(&args, published, connection)),
             Command::Status(args) => finish(status::run(&args, connection)),

@@ -4,8 +4,8 @@ use std::io::{self, Write as _};
 use std::path::PathBuf;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
-use guardian_core::draft::{self, Wishes};
-use guardian_core::policy::Engine;
+use guardian_advice::draft::{self, Wishes};
+use guardian_policy::Engine;
 
 use super::flags::{image, set_name};
 use crate::ops::new;

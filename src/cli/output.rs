@@ -11,8 +11,7 @@ pub(super) mod table;
 
 use std::io::{self, Write};
 
-use guardian_core::yaml;
-use guardian_objects::Object;
+use guardian_objects::{Object, yaml};
 use serde_json::Value;
 
 use crate::plumbing::failure::Failure;

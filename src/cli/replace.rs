@@ -1,6 +1,6 @@
 //! `guardian volume replace`: gives one member of a StatefulSet new volumes.
 
-use guardian_core::lifecycle::Pod;
+use guardian_lifecycle::Pod;
 use guardian_objects::quantity::size;
 
 use super::flags::target::Target;

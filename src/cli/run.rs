@@ -6,7 +6,7 @@ use std::io::{self, Write as _};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use guardian_core::policy::MAX_TIMEOUT;
+use guardian_policy::MAX_TIMEOUT;
 
 use super::flags::duration;
 use super::flags::target::Target;

@@ -6,7 +6,7 @@ mod text;
 use std::io::Write as _;
 use std::path::PathBuf;
 
-use guardian_core::scan::{Database, HIGH, MEDIUM, Report, Risk, SEVERITIES, full_name, word};
+use guardian_advice::scan::{Database, HIGH, MEDIUM, Report, Risk, SEVERITIES, full_name, word};
 use guardian_objects::quantity::counted;
 use serde_json::json;
 

@@ -7,7 +7,6 @@ use crate::ops::shed::Shed;
 use crate::plumbing::connection::Connection;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::dry;
-use guardian_core::known;
 
 /// Take a pod out of its Services for a while
 ///
@@ -44,7 +43,7 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
         let namespace = cluster.namespace_or_default(args.namespace.as_deref());
         let shed = Shed { namespace: &namespace, pod: &args.pod, time: args.time, because: &args.because, dry_run: args.dry_run };
         let state = match shed.request(&cluster).await? {
-            Some(until) => format!("gets no new connections until {}", known::time(until)),
+            Some(until) => format!("gets no new connections until {}", guardian_status::time(until)),
             None => "is serving again".to_owned(),
         };
         anstream::println!("pod {} {state}{}", args.pod, dry(args.dry_run));

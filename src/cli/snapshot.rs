@@ -2,9 +2,9 @@
 
 use std::io;
 
-use guardian_core::known::{of_snapshot, time};
-use guardian_core::ledger::{Snapshot, VolumeSnapshot};
+use guardian_ledger::{Snapshot, VolumeSnapshot};
 use guardian_objects::names;
+use guardian_status::{of_snapshot, time};
 use serde_json::json;
 
 use super::flags::target::Target;

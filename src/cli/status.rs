@@ -3,8 +3,9 @@
 use std::io::{self, Write};
 use std::process::ExitCode;
 
-use guardian_core::ledger::{Hold, Snapshot, Window};
-use guardian_core::problem::Entry;
+use guardian_ledger::{Snapshot, StoredWait, Window};
+use guardian_status::problem::Entry;
+use guardian_status::{Member, Operation, SetSummary, Task};
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
@@ -16,7 +17,6 @@ use crate::ops::status::{self, Status};
 use crate::plumbing::connection::Connection;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::now;
-use guardian_core::known::{self, Member, Operation, SetSummary, Task};
 
 /// Show the state of StatefulSets and their pods
 ///
@@ -108,7 +108,7 @@ pub(crate) fn write_problems(out: &mut impl Write, set: &SetSummary, operations:
     let harmless = set.harmless_holds(operations).into_iter().filter(|hold| hold.reason != "OnHold" || on_hold.is_none());
     let is_listed = |text: &String| problems.iter().any(|problem| problem.details == *text);
     let because = Some(set.because()).filter(|because| !because.is_empty() && !is_listed(because));
-    let others: Vec<String> = harmless.map(Hold::describe).chain(because).collect();
+    let others: Vec<String> = harmless.map(StoredWait::describe).chain(because).collect();
     if on_hold.is_some() || !entries.is_empty() || !others.is_empty() {
         writeln!(out, "\n{}/{}", set.namespace.name, set.name())?;
     }
@@ -133,7 +133,7 @@ fn details(out: &mut impl Write, set: &SetSummary) -> io::Result<()> {
     let operations = set.operations();
     write_problems(out, set, &operations, now())?;
     for operation in &operations {
-        let since = operation.since.map(|since| format!(", since {}", known::time(since))).unwrap_or_default();
+        let since = operation.since.map(|since| format!(", since {}", guardian_status::time(since))).unwrap_or_default();
         let hold = set.holds().iter().find(|hold| hold.scenario == operation.name);
         let reason = hold.map(|hold| format!("{}: ", hold.reason)).unwrap_or_default();
         paragraphs(out, &format!("{}{since}", operation.name.to_uppercase()), [reason + &operation.text()])?;
@@ -146,7 +146,7 @@ fn details(out: &mut impl Write, set: &SetSummary) -> io::Result<()> {
     section(out, ["POINT-IN-TIME RECOVERY"], set.restorable().map(|window| [window.to_string()]))?;
     paragraphs(out, "NOT CHECKED", set.restorable().and_then(Window::lacking_checks).into_iter().chain(set.unchecked()))?;
     section(out, ["LAST SNAPSHOT", "REQUESTED", "VOLUMES", "FROZEN", "PROBLEMS"], set.snapshot().map(snapshot_cells))?;
-    let restart = set.last_restart().map(|(at, pod, data)| [known::time(at), pod.to_owned(), data.to_owned()]);
+    let restart = set.last_restart().map(|(at, pod, data)| [guardian_status::time(at), pod.to_owned(), data.to_owned()]);
     section(out, ["LAST CLUSTER RESTART", "FIRST POD", "ITS DATA"], restart)?;
     paragraphs(out, "NOTES", set.notes())
 }
@@ -186,8 +186,8 @@ fn cells(set: &SetSummary) -> [String; 6] {
         set.readiness(),
         or_dash(set.policy()),
         or_dash(set.last_failure().map(|last| {
-            let outcome = known::outcome(last).map(|outcome| format!(", {outcome}")).unwrap_or_default();
-            format!("{} {} {}{outcome}", known::time(last.at), last.pod, last.reason)
+            let outcome = guardian_status::outcome(last).map(|outcome| format!(", {outcome}")).unwrap_or_default();
+            format!("{} {} {}{outcome}", guardian_status::time(last.at), last.pod, last.reason)
         })),
     ]
 }
@@ -210,10 +210,10 @@ fn pod_cells(member: &Member<'_>) -> [String; 5] {
 
 /// Name, schedule, when it last succeeded, when it is due, and its last run.
 fn task_cells(task: &Task<'_>) -> [String; 5] {
-    let time = |at: Option<Timestamp>| or_dash(at.map(known::time));
+    let time = |at: Option<Timestamp>| or_dash(at.map(guardian_status::time));
     let last = task.last.as_ref().map(|run| {
         let colon = if run.message.is_empty() { "" } else { ": " };
-        format!("{} at {}{colon}{}", run.word(), known::time(run.at), run.message)
+        format!("{} at {}{colon}{}", run.word(), guardian_status::time(run.at), run.message)
     });
     [task.name.to_owned(), task.tick.schedule.clone(), time(task.tick.succeeded), time(task.next), or_dash(last)]
 }
@@ -221,12 +221,12 @@ fn task_cells(task: &Task<'_>) -> [String; 5] {
 /// Backup or proof, its schedule, when it last succeeded and how long ago, and its last run.
 fn backup_cells(job: &Task<'_>) -> [String; 5] {
     let [name, schedule, succeeded, _, last] = task_cells(job);
-    let age = job.tick.succeeded.map(|at| known::age(at, now()));
+    let age = job.tick.succeeded.map(|at| guardian_status::age(at, now()));
     [name, or_dash(Some(schedule).filter(|schedule| !schedule.is_empty())), succeeded, or_dash(age), last]
 }
 
 /// Name, when it was requested, how many VolumeSnapshots were taken, and taken of frozen data, and what is wrong.
 fn snapshot_cells(snapshot: &Snapshot) -> [String; 5] {
-    let [volumes, frozen, problems] = known::of_snapshot(snapshot);
-    [snapshot.name.clone(), known::time(snapshot.asked), volumes, frozen, problems]
+    let [volumes, frozen, problems] = guardian_status::of_snapshot(snapshot);
+    [snapshot.name.clone(), guardian_status::time(snapshot.asked), volumes, frozen, problems]
 }

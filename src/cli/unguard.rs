@@ -1,8 +1,8 @@
 //! `guardian unguard`: from a guarded database to one that serves without the guardian.
 
-use guardian_core::in_place;
-use guardian_core::policy::Policy;
+use guardian_admission::in_place;
 use guardian_objects::names;
+use guardian_policy::Policy;
 
 use super::flags::target::Target;
 use super::output::confirm::confirm;

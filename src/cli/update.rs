@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use guardian_core::request::update::{Decision, Order};
+use guardian_lifecycle::request::update::{Decision, Order};
 
 use super::flags::duration;
 use super::flags::target::Target;

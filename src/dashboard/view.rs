@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use guardian_core::known::SetSummary;
+use guardian_status::SetSummary;
 use jiff::Timestamp;
 use k8s_openapi::api::events::v1::Event;
 

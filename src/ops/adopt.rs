@@ -1,8 +1,8 @@
 //! Finds the volumes whose history the guardian does not know, and records what a person says about them.
 
 use guardian_cluster::marks;
-use guardian_core::ledger::Adopted;
-use guardian_core::request::adopt::{self, Volume};
+use guardian_ledger::Adopted;
+use guardian_lifecycle::request::adopt::{self, Volume};
 use guardian_objects::{Claim, ordinal};
 use kube::ResourceExt as _;
 use kube::api::ListParams;

@@ -1,4 +1,4 @@
-//! Stores the output of the policy's task `dump` with restic, proves that it restores, and restores it. `guardian_core::backup` decides.
+//! Stores the output of the policy's task `dump` with restic, proves that it restores, and restores it. `guardian_backup` decides.
 //!
 //! All of this runs in the user's CronJobs or terminal. The controller only reports what these record in the ledger.
 //!
@@ -41,9 +41,9 @@ pub(crate) mod step;
 mod task;
 pub(crate) mod upload;
 
-use guardian_core::backup::steps::LOG;
-use guardian_core::ledger::{Fingerprint, Ledger, Verdict};
-use guardian_core::reason;
+use guardian_ledger::backup_steps::LOG;
+use guardian_ledger::{Fingerprint, Ledger, Verdict};
+use guardian_policy::reason;
 
 use crate::plumbing::failure::Failure;
 use crate::plumbing::ledger;

@@ -20,16 +20,17 @@ mod rights;
 mod set;
 
 use configurations::Configurations;
-use guardian_core::finding::{Finding, Severity};
-use guardian_core::notification::Health;
+use guardian_policy::finding::{Finding, Severity};
+use guardian_status::notification::Health;
 pub(crate) use programs::needs_busybox;
 use result::unread;
 pub(crate) use result::{Check, State};
 pub(crate) use set::{against, approved_policies, check as of_sets, examine};
 
+use guardian_status::Namespace;
+
 use crate::plumbing::cluster::Cluster;
 use crate::plumbing::{alarm, now, schedules};
-use guardian_core::known::Namespace;
 
 /// What keeps the guardian from working in these namespaces, for other commands. Nothing if there is no guardian in that namespace, or if the
 /// caller may not see it.

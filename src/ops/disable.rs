@@ -6,14 +6,14 @@ pub(crate) mod unpin;
 
 use std::time::Duration;
 
+use guardian_admission::in_place;
 use guardian_cluster::managers;
-use guardian_core::in_place;
-use guardian_core::policy::Policy;
-use guardian_core::request::first_restart;
-use guardian_core::request::leaving::{self, Dependence};
-use guardian_core::role::USUAL_PRIMARY;
 use guardian_hook::protocol::FOREVER;
 use guardian_objects::{Pod, Service, StatefulSet, names, ordinal};
+use guardian_policy::Policy;
+use guardian_policy::role::USUAL_PRIMARY;
+use guardian_restart::first_restart;
+use guardian_restart::leaving::{self, Dependence};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use k8s_openapi::api::rbac::v1::RoleBinding;
 use kube::api::{DeleteParams, ListParams, Patch, PatchParams};

@@ -1,9 +1,9 @@
-//! Installs a copy of a StatefulSet in a new namespace, writes to it, and causes one incident after the other. [`guardian_core::drill`]
+//! Installs a copy of a StatefulSet in a new namespace, writes to it, and causes one incident after the other. [`guardian_advice::drill`]
 //! judges the result.
 //!
 //! | module | what |
 //! |---|---|
-//! | `original`, `copy`, `commands` | the manifests, what the drill adds to their [isolated copy](guardian_core::copy), and the policy's commands as files and as a client |
+//! | `original`, `copy`, `commands` | the manifests, what the drill adds to their [isolated copy](guardian_backup::copy), and the policy's commands as files and as a client |
 //! | `writers` | the Service through which the clients write |
 //! | `sandbox` | what the drill does in its [namespace](crate::plumbing::sandbox), through which every change goes |
 //! | `point_in_time` | the archive from which the copy is restored to a moment |
@@ -23,10 +23,10 @@ use std::time::Duration;
 
 use copy::{Changes, Copy};
 use fastrand::Rng;
-use guardian_core::backup::postgres;
-use guardian_core::copy::ClusterInfo;
-use guardian_core::drill::incident::{Fault, Incident};
-use guardian_core::drill::report::{Report, Row};
+use guardian_advice::drill::incident::{Fault, Incident};
+use guardian_advice::drill::report::{Report, Row};
+use guardian_backup::copy::ClusterInfo;
+use guardian_backup::postgres;
 pub(crate) use original::Original;
 use tokio::time::Instant;
 use trial::Trials;

@@ -1,4 +1,4 @@
-//! Carries out an exchange of the data, step by step as `guardian_core::exchange` decides. A restore and a migration each bring their own
+//! Carries out an exchange of the data, step by step as `guardian_backup::exchange` decides. A restore and a migration each bring their own
 //! [`Filling`].
 //!
 //! | module | what |
@@ -30,10 +30,10 @@ mod worker;
 
 use std::time::Duration;
 
-use guardian_core::exchange::crash_loop::crash_loop;
-use guardian_core::exchange::{self, Facts, Next};
-use guardian_core::ledger::{Exchange, ExchangeStage as Stage, SideName};
-use guardian_core::scan::Kind;
+use guardian_advice::scan::Kind;
+use guardian_backup::exchange::crash_loop::crash_loop;
+use guardian_backup::exchange::{self, Facts, Next};
+use guardian_ledger::{Exchange, ExchangeStage as Stage, SideName};
 use guardian_objects::{NamespaceLimits, Object, Pod, Typed, named};
 use jiff::Timestamp;
 use tokio::time::sleep;
@@ -136,7 +136,7 @@ impl Driver {
     /// Turns an exchange back that has not stopped anything, if the templates allow that.
     async fn call_off(&mut self) -> Result<bool, Failure> {
         let present = self.exchange.side_on_volumes();
-        if self.exchange.mismatch(present, &self.cluster.sets(&self.namespace).await?).is_some() {
+        if exchange::mismatch(&self.exchange, present, &self.cluster.sets(&self.namespace).await?).is_some() {
             return Ok(false);
         }
         self.record(Exchange { target: present, ..self.exchange.clone() }).await.map(|()| true)
@@ -157,9 +157,9 @@ impl Driver {
     async fn step(&mut self, filling: &impl Filling, attempts: &mut Attempts) -> Result<Found<bool>, Failure> {
         let (facts, pods) = self.observe(attempts.is_filled).await?;
         let waiting = |why: &str| Found::Pending(format!("{}Waiting: {why}.", if facts.is_down { DOWN } else { "" }));
-        match self.exchange.next(&facts) {
+        match exchange::next_step(&self.exchange, &facts) {
             Next::Wait(why) => {
-                if self.exchange.awaits_release(&facts) && attempts.asked_for != Some(self.exchange.target) {
+                if exchange::awaits_release(&self.exchange, &facts) && attempts.asked_for != Some(self.exchange.target) {
                     self.ask_for_release().await?;
                     attempts.asked_for = Some(self.exchange.target);
                 }
@@ -170,7 +170,7 @@ impl Driver {
             Next::Forget => return Box::pin(self.forget_failed_attempt()).await.map(|()| Found::Done(true)),
             Next::Record(next) => {
                 // Clients have gone on writing while the command has waited for the rollback.
-                if attempts.asked_for.is_some() && self.exchange.stops_serving_new_data(&next, &facts) {
+                if attempts.asked_for.is_some() && exchange::stops_serving_new_data(&self.exchange, &next, &facts) {
                     Box::pin(archive::store_newest_log(self)).await;
                 }
                 attempts.is_filled = false;
@@ -272,7 +272,7 @@ impl Driver {
     async fn until_fill_is_needless(&self) -> Result<(), Failure> {
         loop {
             sleep(2 * SLOWLY).await;
-            match self.observe(false).await.map(|(facts, _)| self.exchange.next(&facts)) {
+            match self.observe(false).await.map(|(facts, _)| exchange::next_step(&self.exchange, &facts)) {
                 Err(error) if !error.is_passing() => return Err(error),
                 Ok(Next::Record(_)) => return Ok(()),
                 _ => {}
@@ -315,8 +315,8 @@ impl Driver {
     async fn refuse_crash_loop(&self) -> Result<(), Failure> {
         let side = self.exchange.side(self.exchange.target);
         let mut members = pods(&self.cluster, &self.namespace).await?;
-        members.retain(|pod| self.exchange.has_pod(pod.name()) && !pod.is_deleted());
-        members.sort_by_key(|pod| pod.name() != side.first_pod());
+        members.retain(|pod| exchange::has_pod(&self.exchange, pod.name()) && !pod.is_deleted());
+        members.sort_by_key(|pod| pod.name() != exchange::first_pod(side));
         crash_loop(&members).map_or(Ok(()), |why| Err(format!("{why}, and `guardian status` quotes its log").into()))
     }
 

@@ -2,10 +2,10 @@
 
 use std::path::PathBuf;
 
+use guardian_admission::guard_status::{self, GuardStatus};
 use guardian_cluster::limits;
-use guardian_core::guard_status::{self, GuardStatus};
-use guardian_core::policy::{self, Policy};
 use guardian_objects::{ConfigMap, StatefulSet};
+use guardian_policy::Policy;
 use k8s_openapi::api::core::v1;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::ResourceExt as _;
@@ -15,7 +15,6 @@ use super::inject::{Manifests, applied, set_in};
 use crate::plumbing::cluster::{self, Cluster};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::manifests::{self, Found, stored};
-use guardian_core::known;
 
 /// A StatefulSet and its state.
 pub(crate) struct Explained {
@@ -31,7 +30,7 @@ pub(crate) struct Explained {
 /// What the webhook would write when the StatefulSets in these files are created.
 pub(crate) fn of_files(files: &[PathBuf], policy: &[PathBuf], image: Option<&str>) -> Result<Vec<Explained>, Failure> {
     let manifests = Manifests::read(files, policy)?;
-    let settings = known::settings(image, StatefulSet::absent());
+    let settings = guardian_status::settings(image, StatefulSet::absent());
     let mut explained = Vec::new();
     for document in &manifests.documents {
         let Some(set) = set_in(document) else { continue };
@@ -62,7 +61,7 @@ pub(crate) async fn of_cluster(
         Some(image) => Some(image.to_owned()),
         None => cluster.image().await,
     };
-    let settings = known::settings(image.as_deref(), &before);
+    let settings = guardian_status::settings(image.as_deref(), &before);
     let guard = guard_status::of_stored(&before, &namespace, &policies.facts, &settings);
     let mut guard = guard.map_err(|error| format!("StatefulSet {set}: {error}"))?;
     let mut problems = policies.problems;
@@ -96,7 +95,8 @@ pub(crate) fn policies_in(files: &[PathBuf]) -> Result<Vec<v1::ConfigMap>, Failu
 pub(crate) async fn policy_of(cluster: &Cluster, namespace: &str, set: &str) -> Result<Option<v1::ConfigMap>, Failure> {
     let set = cluster.set(namespace, set).await?;
     let maps = cluster.policy_maps(namespace).await?;
-    let policies: Vec<Policy> = maps.iter().filter_map(|map| policy::parse(&map.name_any(), map.data.as_ref()?).ok()).collect();
+    let policies: Vec<Policy> =
+        maps.iter().filter_map(|map| guardian_policy::parse(&map.name_any(), map.data.as_ref()?).ok()).collect();
     let chosen = Policy::choose_for(&policies, &set);
     let map = chosen.and_then(|(policy, _)| maps.iter().find(|map| map.name_any() == policy.name));
     map.map(|map| written_out(&ConfigMap::from_json(json!(map)))).transpose()
@@ -105,7 +105,7 @@ pub(crate) async fn policy_of(cluster: &Cluster, namespace: &str, set: &str) -> 
 fn written_out(map: &ConfigMap) -> Result<v1::ConfigMap, Failure> {
     let name = map.name();
     let data = map.data();
-    let data = policy::parse(name, &data).and_then(|_| policy::written_out(&data));
+    let data = guardian_policy::parse(name, &data).and_then(|_| guardian_policy::written_out(&data));
     let data = data.map_err(|invalid| format!("policy {name}: {invalid}"))?;
     let metadata = ObjectMeta {
         name: Some(name.to_owned()),

@@ -5,7 +5,8 @@ use std::pin::pin;
 
 use futures::TryStreamExt as _;
 use guardian_cluster::errors;
-use guardian_core::ledger::{self, Ledger};
+use guardian_ledger::Ledger;
+use guardian_status::Operation;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::runtime::{WatchStreamExt as _, watcher};
 
@@ -13,11 +14,10 @@ use super::status;
 use crate::plumbing::cluster::Cluster;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::ledger::parse;
-use guardian_core::known::Operation;
 
 /// The ledger, and the operations in progress as `guardian status` describes them, as far as the caller may read enough for that.
 pub(crate) async fn read(cluster: &Cluster, namespace: &str, set: &str) -> Result<(Ledger, Vec<Operation>), Failure> {
-    let name = ledger::name_for(set);
+    let name = guardian_ledger::name_for(set);
     let map: ConfigMap = cluster.find(namespace, &name).await?.ok_or_else(|| {
         format!(
             "nothing is recorded for StatefulSet {set} in {namespace}: there is no ConfigMap {name}. The controller creates it when \
@@ -39,7 +39,7 @@ pub(crate) async fn watch(
     mut changed: impl FnMut(&Ledger) -> io::Result<()>,
 ) -> Result<(), Failure> {
     // Load balancers close an idle connection after 30 s, so the watch is renewed before that.
-    let own = watcher::Config::default().timeout(25).fields(&format!("metadata.name={}", ledger::name_for(set)));
+    let own = watcher::Config::default().timeout(25).fields(&format!("metadata.name={}", guardian_ledger::name_for(set)));
     let mut changes = pin!(watcher(cluster.api::<ConfigMap>(namespace), own).default_backoff().applied_objects());
     let ended = |error| format!("the watch of the ledger ended: {}", errors::watch(&error));
     while let Some(map) = changes.try_next().await.map_err(ended)? {

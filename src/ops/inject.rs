@@ -4,10 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use guardian_core::admission::{ClusterFacts, Decision, Limits, Settings, Verdict};
-use guardian_core::guard_status;
-use guardian_core::policy::Policy;
+use guardian_admission::{ClusterFacts, Decision, Limits, Settings, Verdict, guard_status};
 use guardian_objects::{StatefulSet, names};
+use guardian_policy::Policy;
 use serde_json::{Map, Value, json};
 
 use crate::plumbing::failure::Failure;
@@ -68,7 +67,7 @@ impl Manifests {
         let namespace = self.namespace(document);
         let Some(set) = set_in(document) else { return Ok(None) };
         let object = applied(manifests::stored(set));
-        let mut verdict = guard_status::rehearse(&object, None, namespace, &self.facts, settings).map_err(|e| e.to_string())?;
+        let mut verdict = guard_status::dry_run(&object, None, namespace, &self.facts, settings).map_err(|e| e.to_string())?;
         if self.policies(namespace).next().is_none() {
             verdict.warnings.push(format!("not guarded: there is no policy in its namespace {namespace}"));
         }

@@ -1,6 +1,6 @@
 //! The manifests of an installation. They are the files of the kustomize base, which the Helm chart uses as well.
 
-use guardian_core::network;
+use guardian_backup::network;
 use guardian_objects::{Deployment, NetworkPolicy, Object};
 use serde_json::{Value, json};
 

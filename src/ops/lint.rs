@@ -1,4 +1,4 @@
-//! Applies the rules of `guardian_core::lint` to files, and finds the line of each finding.
+//! Applies the rules of `guardian_advice::lint` to files, and finds the line of each finding.
 
 mod kustomize;
 mod read;
@@ -7,8 +7,9 @@ mod syntax;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use guardian_core::lint::{self, Objects, Subject};
+use guardian_advice::lint;
 use guardian_objects::quantity::counted;
+use guardian_recognition::rules::{Objects, Subject};
 pub(crate) use read::Located;
 use read::{Item, Manifests};
 

@@ -5,9 +5,9 @@ pub(super) mod stored;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use guardian_core::draft::{self, Draft, Objects, Wishes};
-use guardian_core::recognition::Neighbours;
+use guardian_advice::draft::{self, Draft, Objects, Wishes};
 use guardian_objects::{Object, StatefulSet};
+use guardian_recognition::Neighbours;
 
 use crate::plumbing::cluster::Cluster;
 use crate::plumbing::failure::Failure;

@@ -5,14 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use guardian_cluster::if_unchanged;
-use guardian_core::exclusion::Operation;
-use guardian_core::ledger::{Exchange, Hold, Ledger, Record, Replacement, State, Verdict};
-use guardian_core::lifecycle::replace::OtherMember;
-use guardian_core::lifecycle::{Observed, Pod, replace};
-use guardian_core::policy::Policy;
-use guardian_core::reason;
-use guardian_core::request::replace as request;
+use guardian_ledger::exclusion::Operation;
+use guardian_ledger::{Exchange, Ledger, Record, Replacement, State, StoredWait, Verdict};
+use guardian_lifecycle::replace::{self, OtherMember};
+use guardian_lifecycle::request::replace as request;
+use guardian_lifecycle::{Observed, Pod};
 use guardian_objects::{self as objects, Claim, PersistentVolume, names};
+use guardian_policy::{Policy, reason};
 use k8s_openapi::api::core::v1 as core;
 use kube::Api;
 use kube::api::DeleteParams;
@@ -202,7 +201,7 @@ impl Member {
     }
 
     /// Waits until the controller has ended the replacement, and returns its result. `report` gets each obstacle once.
-    pub(crate) async fn until_joined(&self, report: impl Fn(&Hold)) -> Result<String, Failure> {
+    pub(crate) async fn until_joined(&self, report: impl Fn(&StoredWait)) -> Result<String, Failure> {
         let mut reported = BTreeSet::new();
         let look = async || {
             let ledger = self.set.ledger().await?;

@@ -10,13 +10,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub(crate) use done::{Done, End};
+use guardian_backup::dump_source::Choice;
 use guardian_cluster::mutex::Mutex;
 use guardian_cluster::runner::Order;
 use guardian_cluster::set_view::SetView;
-use guardian_core::dump_source::Choice;
-use guardian_core::lifecycle::Observed;
-use guardian_core::lifecycle::command::{self, Command};
-use guardian_core::policy::Target;
+use guardian_lifecycle::Observed;
+use guardian_lifecycle::command::{self, Command};
+use guardian_policy::Target;
 use output::Relay;
 
 use super::backup::source::{self, Examined};

@@ -1,9 +1,9 @@
 //! Shuts a StatefulSet down, and starts it again.
 
 use guardian_cluster::managers;
-use guardian_core::exclusion::Operation;
-use guardian_core::request::start::Start;
-use guardian_core::request::{shutdown, wanted_replicas};
+use guardian_ledger::exclusion::Operation;
+use guardian_lifecycle::request::start::Start;
+use guardian_lifecycle::request::{shutdown, wanted_replicas};
 use guardian_objects::retention::{WHEN_SCALED, deletes_claims};
 use guardian_objects::{StatefulSet, names};
 use kube::api::{Patch, PatchParams};

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use futures::{StreamExt as _, stream};
-use guardian_core::scan::{self, Inventory, Kind, Report};
+use guardian_advice::scan::{self, Inventory, Kind, Report};
 use guardian_objects::Object;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;

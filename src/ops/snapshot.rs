@@ -1,8 +1,8 @@
 //! Asks the controller for a snapshot of a StatefulSet's volumes, and waits for it.
 
-use guardian_core::ledger::{Ledger, Snapshot};
-use guardian_core::lifecycle::snapshot::cuts;
-use guardian_core::request::snapshot;
+use guardian_ledger::{Ledger, Snapshot};
+use guardian_lifecycle::request::snapshot;
+use guardian_lifecycle::snapshot::cuts;
 
 use crate::plumbing::failure::Failure;
 use crate::plumbing::set::Set;

@@ -5,11 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use guardian_core::failed_start;
-use guardian_core::finding::Severity;
-use guardian_core::ledger;
-use guardian_core::policy::Approvals;
 use guardian_objects::Pod;
+use guardian_policy::Approvals;
+use guardian_policy::finding::Severity;
+use guardian_status::{Namespace, PodSummary, SetSummary, StoredLedger, failed_start};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 use kube::api::LogParams;
@@ -20,7 +19,6 @@ use crate::plumbing::cluster::Cluster;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::Progress;
 use crate::plumbing::{alarm, now, schedules};
-use guardian_core::known::{self, Namespace, PodSummary, SetSummary, StoredLedger};
 
 /// The logs of this many pods of a StatefulSet are read. A node that is down does not answer.
 const MOST_LOGS: usize = 3;
@@ -127,7 +125,7 @@ pub(crate) async fn of_namespace(
     let pods: Vec<Arc<PodSummary>> = pods.iter().filter_map(PodSummary::of).map(Arc::new).collect();
     let complaints =
         if pods.iter().any(|pod| pod.is_vague) { cluster.complaints(&namespace.name).await } else { BTreeMap::new() };
-    let pods = known::by_set(pods, &complaints);
+    let pods = guardian_status::by_set(pods, &complaints);
     let ledgers: BTreeMap<String, ConfigMap> =
         cluster.ledgers(&namespace.name).await?.into_iter().map(|map| (map.name_any(), map)).collect();
     // A viewer need not have the right to list them.
@@ -136,8 +134,8 @@ pub(crate) async fn of_namespace(
     let mut problems = Vec::new();
     for set in &sets {
         problems.extend(policies.shadowed(&namespace.name, set));
-        let guard = known::guard(set, namespace, &policies, image);
-        let ledger = ledgers.get(&ledger::name_for(set.name())).map(|map| Arc::new(StoredLedger::read(map)));
+        let guard = guardian_status::guard(set, namespace, &policies, image);
+        let ledger = ledgers.get(&guardian_ledger::name_for(set.name())).map(|map| Arc::new(StoredLedger::read(map)));
         let summary = SetSummary::of(namespace, set, guard, &policies, &pods, ledger);
         problems.extend(summary.ledger_error().cloned());
         problems.extend(summary.abandoned(set, &services));

@@ -6,8 +6,8 @@ mod member;
 mod remains;
 mod restart;
 
-use guardian_core::request::leaving;
 use guardian_objects::{Object, Service, names};
+use guardian_restart::leaving;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::ResourceExt as _;
 use kube::api::{DeleteParams, ListParams};
@@ -19,11 +19,10 @@ use super::disable::unpin::{self, Consent};
 use super::new::stored;
 use super::{check, disable};
 use crate::plumbing::cluster::call;
-use crate::plumbing::emptied;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::leaving::Accepted;
 use crate::plumbing::set::Set;
-use crate::plumbing::{leaving as claim, removal, trial};
+use crate::plumbing::{emptied, leaving as claim, removal, trial};
 
 /// What it takes to give one database back.
 pub(crate) struct Plan {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use guardian_cluster::managers;
 use guardian_cluster::revision::{REVISION, template};
-use guardian_core::request::update::{self, Decision, Revision};
+use guardian_lifecycle::request::update::{self, Decision, Revision};
 use guardian_objects::{PodTemplate, StatefulSet};
 use k8s_openapi::api::apps::v1::ControllerRevision;
 use kube::ResourceExt as _;

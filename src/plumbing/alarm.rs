@@ -1,7 +1,7 @@
 //! What the controller has stored about its notifications.
 
-use guardian_core::finding::Finding;
-use guardian_core::notification::Health;
+use guardian_policy::finding::Finding;
+use guardian_status::notification::Health;
 use k8s_openapi::api::coordination::v1::Lease;
 use kube::ResourceExt as _;
 

@@ -6,9 +6,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use guardian_core::policy::{self, Approvals, Policy};
-use guardian_objects::names::POLICY_WEBHOOK;
-use guardian_objects::{entries, names};
+use guardian_objects::entries;
+use guardian_objects::names::{self, POLICY_WEBHOOK};
+use guardian_policy::{Approvals, Policy};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 use kube::api::{ObjectMeta, Patch, PatchParams, PostParams};
@@ -37,7 +37,8 @@ pub(crate) struct Stored {
 
 impl Stored {
     pub(crate) fn new(name: &str, data: &BTreeMap<String, String>, namespace: &str, approvals: Option<&Approvals>) -> Self {
-        let (digest, policy) = (policy::digest(data), policy::parse(name, data).map_err(|invalid| invalid.to_string()));
+        let (digest, policy) =
+            (guardian_policy::digest(data), guardian_policy::parse(name, data).map_err(|invalid| invalid.to_string()));
         let waits = approvals.is_none_or(|approvals| !approvals.contains(namespace, &digest));
         Self { name: name.to_owned(), digest, policy, waits, resource_version: None }
     }
@@ -109,8 +110,9 @@ mod tests {
     #[test]
     fn without_the_approvals_every_policy_counts_as_unapproved() {
         let data = BTreeMap::from([(names::POLICY_KEY.to_owned(), String::new())]);
-        let of =
-            |namespace| Approvals::read(&BTreeMap::from([(format!("{namespace}.{}", policy::digest(&data)), String::new())]));
+        let of = |namespace| {
+            Approvals::read(&BTreeMap::from([(format!("{namespace}.{}", guardian_policy::digest(&data)), String::new())]))
+        };
         let waits = |approvals: Option<Approvals>| Stored::new("db", &data, "shop", approvals.as_ref()).waits;
         assert_eq!([None, Some(of("bank")), Some(of("shop"))].map(waits), [true, true, false]);
     }

@@ -4,13 +4,12 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 
-use guardian_cluster::DEADLINE;
-use guardian_cluster::event;
+use guardian_advice::scan::Kind;
 use guardian_cluster::ledger::LEDGER;
-use guardian_core::known::{self, Namespace, Policies};
-use guardian_core::policy::{self, Approvals};
-use guardian_core::scan::Kind;
+use guardian_cluster::{DEADLINE, event};
 use guardian_objects::{Claim, Object, Pod, Service, StatefulSet, Typed, names};
+use guardian_policy::Approvals;
+use guardian_status::{Namespace, Policies};
 use jiff::SignedDuration;
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::authentication::v1::SelfSubjectReview;
@@ -327,7 +326,7 @@ impl Cluster {
                     "there is no guardian in namespace {installation}: name its namespace with --installation; {assumed}"
                 )),
             )),
-            Some(404) => Ok((Some(Approvals::default()), Some(known::without_approvals()))),
+            Some(404) => Ok((Some(Approvals::default()), Some(guardian_status::without_approvals()))),
             _ => Err(error),
         }
     }
@@ -380,8 +379,8 @@ impl Cluster {
         &self,
         namespace: &str,
         approvals: Approvals,
-    ) -> Result<(policy::Policies, Vec<String>), Failure> {
-        Ok(known::stored(namespace, &self.policy_maps(namespace).await?, approvals))
+    ) -> Result<(guardian_policy::Policies, Vec<String>), Failure> {
+        Ok(guardian_status::stored(namespace, &self.policy_maps(namespace).await?, approvals))
     }
 
     /// The ConfigMaps with the policies of a namespace.
@@ -422,7 +421,7 @@ impl Cluster {
 
     /// The image that the webhook of this installation writes into templates, if the caller may read it.
     pub(crate) async fn image(&self) -> Option<String> {
-        known::image(&self.webhook().await.ok()??)
+        guardian_status::image(&self.webhook().await.ok()??)
     }
 
     /// The named image, or else that of the installation.
@@ -434,7 +433,7 @@ impl Cluster {
 
 /// The end of a message about an unknown name, if it may be a slip for one of these.
 fn suggestion<'n>(name: &str, existing: impl Iterator<Item = &'n str>) -> String {
-    policy::nearest(name, existing).map(|meant| format!(". Did you mean {meant}?")).unwrap_or_default()
+    guardian_policy::nearest(name, existing).map(|meant| format!(". Did you mean {meant}?")).unwrap_or_default()
 }
 
 /// Builds the requests for the objects of a kind in a namespace.

@@ -1,10 +1,10 @@
-//! Reads from the cluster what `guardian_core::copy` needs to plan a copy.
+//! Reads from the cluster what `guardian_backup::copy` needs to plan a copy.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
+use guardian_backup::copy::{self, ClusterInfo, Destination, Plan, Purpose, Request, Running, Snapshot, Source, Volume};
 use guardian_cluster::snapshot::{SnapshotFields, volume_snapshots};
-use guardian_core::copy::{self, ClusterInfo, Destination, Plan, Purpose, Request, Running, Snapshot, Source, Volume};
 use guardian_objects::{
     Claim, ConfigMap, Deployment, NetworkPolicy, Object, Pod, Secret, Service, StatefulSet, StorageClass, Typed, gitops, named,
     names, of_kind, sends_to,

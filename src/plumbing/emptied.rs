@@ -1,10 +1,13 @@
-//! Asks the pods of a StatefulSet whether a restart would empty its database. `guardian_core::request::emptied` decides.
+//! Asks the pods of a StatefulSet whether a restart would empty its database. `guardian_restart::emptied` decides.
 
 use futures::future::{join_all, try_join_all};
-use guardian_core::lifecycle::Inspected;
-use guardian_core::policy::Policy;
-use guardian_core::request::emptied::{self, Question, Subject};
+use guardian_advice::draft::{self, Objects, Wishes};
+use guardian_ledger::Inspected;
+use guardian_objects::StatefulSet;
 use guardian_objects::{Container, Object, Pod, names};
+use guardian_policy::Policy;
+use guardian_restart::emptied::{self, Question, Subject};
+use std::collections::BTreeMap;
 
 use super::failure::Failure;
 use super::leaving::Accepted;
@@ -37,8 +40,8 @@ pub(crate) async fn outlook(
     }
     let around: Vec<&Object> = around.iter().collect();
     let subject = Subject::new(&set.object, &around);
-    let question = subject.question(policy);
-    let basic = subject.basic_policy();
+    let basic = basic_policy(&set.object, &around);
+    let question = Subject::question(policy, basic.as_ref());
     let with_inspect = policy.into_iter().chain(&basic).find(|it| it.inspect.is_some());
     let mut pods = try_join_all(found.iter().map(async |(restarts, pod)| {
         let (preflight, inspect) = tokio::try_join!(preflight(set, question.as_ref(), pod), inspect(set, with_inspect, pod))?;
@@ -68,6 +71,14 @@ pub(crate) async fn outlook(
         outage: emptied::outage(&pods).map(|outage| printable(&outage)),
         explains_errors: forgets && question.is_some_and(|question| question.is_own) && pods.iter().all(is_explained),
     })
+}
+
+/// The basic policy that `guardian new` would write for a StatefulSet, if its database stores data.
+pub(crate) fn basic_policy(set: &StatefulSet, around: &[&Object]) -> Option<Policy> {
+    let engine = Subject::new(set, around).basic_engine()?;
+    let wishes = Wishes { engine: Some(engine), ..Wishes::default() };
+    let text = draft::write(&Objects::new(set, around.to_vec()), wishes).ok()?.text?;
+    guardian_policy::parse(engine.name, &BTreeMap::from([(names::POLICY_KEY.to_owned(), text)])).ok()
 }
 
 /// Fails if there is a loss or an outage that the user has not accepted.

@@ -8,13 +8,13 @@ mod without_shell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use guardian_admission::in_place;
+use guardian_advice::authoring::Source;
 use guardian_cluster::exec::Usage;
 use guardian_cluster::exec::mark::Stdin;
 use guardian_cluster::exec::marked::{Command, End, Marked};
-use guardian_core::authoring::Source;
-use guardian_core::in_place;
-use guardian_core::policy::Program;
 use guardian_objects::{Pod, names};
+use guardian_policy::Program;
 pub(crate) use result::{Captured, ExecError, Obstacle, WARNING, has_unknown_outcome};
 use result::{NOT_FOUND, captured, cut_off, failed, hindered, not_started, warnings_or_error};
 pub(crate) use shell::named_shell;

@@ -1,9 +1,9 @@
 //! Which policies of a namespace are approved, also for a tenant who may not read the approvals of the whole cluster.
 
-use guardian_core::guard_status;
-use guardian_core::policy::{self, Approvals, Policy};
-use guardian_core::request::{first_restart, leaving};
+use guardian_admission::guard_status;
 use guardian_objects::StatefulSet;
+use guardian_policy::{Approvals, Policy};
+use guardian_restart::{first_restart, leaving};
 use kube::ResourceExt as _;
 
 use super::cluster::Cluster;
@@ -21,7 +21,8 @@ pub(crate) async fn approvals(cluster: &Cluster, namespace: &str) -> Result<Appr
 /// The webhook writes only an approved revision into a template, so a dry run of a restart shows which one that is.
 async fn as_the_webhook_acts(cluster: &Cluster, namespace: &str) -> Result<Approvals, Failure> {
     let maps = cluster.policy_maps(namespace).await?;
-    let stored: Vec<Policy> = maps.iter().filter_map(|map| policy::parse(&map.name_any(), map.data.as_ref()?).ok()).collect();
+    let stored: Vec<Policy> =
+        maps.iter().filter_map(|map| guardian_policy::parse(&map.name_any(), map.data.as_ref()?).ok()).collect();
     let sets: Vec<StatefulSet> = cluster.sets(namespace).await?;
     let mut approved = Vec::new();
     for policy in &stored {

@@ -4,8 +4,8 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use futures::future::join_all;
-use guardian_core::backup::jobs::{self, Limits};
-use guardian_core::copy::{TEST_CONTAINER, UNTESTED};
+use guardian_backup::copy::{TEST_CONTAINER, UNTESTED};
+use guardian_backup::jobs::{self, Limits};
 use guardian_objects::{Container, Object, Pod, Texts, metadata};
 use k8s_openapi::api::core::v1;
 use kube::api::DeleteParams;

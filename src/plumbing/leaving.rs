@@ -1,7 +1,7 @@
 //! The claim with which `unguard` and `disable --eject` exclude other operations.
 
-use guardian_core::exclusion::Operation;
-use guardian_core::ledger::{Ledger, State};
+use guardian_ledger::exclusion::Operation;
+use guardian_ledger::{Ledger, State};
 
 use super::failure::Failure;
 use super::now;

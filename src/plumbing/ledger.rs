@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use guardian_cluster::errors;
 use guardian_cluster::ledger::metadata as ledger_metadata;
-use guardian_core::ledger::{self, Ledger, Record, Verdict};
+use guardian_ledger::{Ledger, Record, Verdict};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::PostParams;
 
@@ -54,7 +54,7 @@ pub(crate) async fn change<T>(
 
 /// The ledger, and the ConfigMap to write it into.
 async fn stored(cluster: &Cluster, (namespace, set, set_uid): Key<'_>) -> Result<(Ledger, ConfigMap), Failure> {
-    let name = ledger::name_for(set);
+    let name = guardian_ledger::name_for(set);
     let map = cluster
         .find(namespace, &name)
         .await?
@@ -76,7 +76,7 @@ async fn write(
 ) -> Result<bool, Failure> {
     let written = ledger.write(map.data.get_or_insert_default());
     written.map_err(|error| format!("the ledger of {set}: {}", errors::chain(&error)))?;
-    let (maps, name) = (cluster.api(namespace), ledger::name_for(set));
+    let (maps, name) = (cluster.api(namespace), guardian_ledger::name_for(set));
     let post = PostParams { dry_run, ..PostParams::default() };
     let what = format!("write the ConfigMap {name} in {namespace}");
     let written = if map.metadata.resource_version.is_none() {

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use guardian_core::priority;
-use guardian_objects::names;
+use guardian_objects::{names, priority};
 use k8s_openapi::api::core::v1::Namespace;
 use k8s_openapi::api::rbac::v1::{RoleBinding, RoleRef, Subject};
 use k8s_openapi::api::scheduling::v1::PriorityClass;

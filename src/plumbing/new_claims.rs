@@ -8,8 +8,8 @@ mod pods;
 
 use std::time::Duration;
 
+use guardian_backup::copy::first_look::{Content, FirstLook, LookingPod, is_sample};
 use guardian_cluster::if_unchanged;
-use guardian_core::copy::first_look::{Content, FirstLook, LookingPod, is_sample};
 use guardian_objects::{Claim, Object, Refusal, Typed as _, named, names};
 use kube::api::{Patch, PatchParams};
 pub(crate) use pods::answer_for;

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use guardian_cluster::lease::holder;
-use guardian_core::request::outage::Leadership;
-use guardian_core::version;
+use guardian_ledger::version;
+use guardian_lifecycle::request::outage::Leadership;
 use guardian_objects::names::LEASE;
 use jiff::Timestamp;
 use k8s_openapi::api::coordination::v1::Lease;

@@ -1,10 +1,10 @@
 //! Runs the task `preflight` for `check`, `guard` and `scan`, with what only the pod's `spec` says about its volumes.
 
-use guardian_core::lifecycle::Inspected;
-use guardian_core::persistence::review::{self, MountTable};
-use guardian_core::policy::{Policy, Program};
-use guardian_core::request::emptied;
+use guardian_ledger::Inspected;
 use guardian_objects::Pod;
+use guardian_policy::{Policy, Program};
+use guardian_recognition::persistence::review::{self, MountTable};
+use guardian_restart::emptied;
 
 use super::exec::ExecError;
 use super::script::Script;

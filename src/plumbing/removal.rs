@@ -1,14 +1,14 @@
-//! Replaces the pods of a StatefulSet whose template has lost the guardian's part. `guardian_core::request::leaving` decides.
+//! Replaces the pods of a StatefulSet whose template has lost the guardian's part. `guardian_restart::leaving` decides.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use guardian_cluster::in_place;
 use guardian_cluster::runner::PodExec;
-use guardian_core::policy::{Policy, Program};
-use guardian_core::request::{first_restart, leaving};
 use guardian_hook::protocol::{Facts, PROTOCOL};
 use guardian_objects::{Pod, Service, names};
+use guardian_policy::{Policy, Program};
+use guardian_restart::{first_restart, leaving};
 use serde_json::json;
 use tokio::time::Instant;
 

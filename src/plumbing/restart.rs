@@ -1,11 +1,12 @@
-//! The steps by which a command restarts one pod at a time, as `guardian_core::request::first_restart` decides them.
+//! The steps by which a command restarts one pod at a time, as `guardian_restart::first_restart` decides them.
+
+use std::collections::BTreeSet;
 
 use guardian_cluster::revision::REVISION;
-use guardian_core::policy::Policy;
-use guardian_core::request::first_restart::{self, Step};
 use guardian_objects::{Pod, StatefulSet};
+use guardian_policy::Policy;
+use guardian_restart::first_restart::{self, Step};
 use jiff::{SignedDuration, Timestamp};
-use std::collections::BTreeSet;
 
 use super::failure::Failure;
 use super::now;

@@ -12,11 +12,11 @@ use guardian_cluster::errors;
 use guardian_cluster::mutex::Mutex;
 use guardian_cluster::run_hook::prepared;
 use guardian_cluster::runner::{Exec as _, Order, PodExec};
-use guardian_core::ledger::{Ledger, State};
-use guardian_core::lifecycle::command::{self, Asked, Command, Refused};
-use guardian_core::lifecycle::{Observed, Step, in_words, refusal};
-use guardian_core::policy::Policy;
 use guardian_hook::protocol::{Outcome, Program, Refusal, RunResult, Streamed};
+use guardian_ledger::{Ledger, State};
+use guardian_lifecycle::command::{self, Asked, Command, Refused};
+use guardian_lifecycle::{Observed, Step, in_words, refusal};
+use guardian_policy::Policy;
 use jiff::{SignedDuration, Timestamp};
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 

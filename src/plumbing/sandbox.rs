@@ -4,9 +4,9 @@
 use std::sync::OnceLock;
 use std::time::Duration;
 
+use guardian_backup::copy::OTHER_CLASS;
+use guardian_backup::copy::first_look::{FirstLook, LookingPod};
 use guardian_cluster::if_unchanged;
-use guardian_core::copy::OTHER_CLASS;
-use guardian_core::copy::first_look::{FirstLook, LookingPod};
 use guardian_objects::{Object, Pod, Refusal, Typed, names};
 use k8s_openapi::api::core::v1::Namespace;
 use k8s_openapi::api::rbac::v1::RoleBinding;

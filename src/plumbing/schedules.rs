@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use guardian_core::backup::rescheduling;
-use guardian_core::copy::ClusterInfo;
-use guardian_core::copy::earlier_proofs::{CHECK, Proven};
-use guardian_core::finding::Finding;
+use guardian_backup::copy::ClusterInfo;
+use guardian_backup::copy::earlier_proofs::{CHECK, Proven};
+use guardian_backup::rescheduling;
 use guardian_objects::CronJob;
+use guardian_policy::finding::Finding;
 use k8s_openapi::api::rbac::v1::RoleBinding;
 use kube::ResourceExt as _;
 use kube::api::ListParams;

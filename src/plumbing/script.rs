@@ -6,16 +6,16 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::future::join_all;
+use guardian_advice::authoring::{Format, Reading};
 use guardian_cluster::run_hook;
 use guardian_cluster::set_view::SetView;
-use guardian_core::authoring::{Format, Reading};
-use guardian_core::copied_runners::CopiedRunners;
-use guardian_core::ledger::State;
-use guardian_core::lifecycle::Observed;
-use guardian_core::persistence::Volumes;
-use guardian_core::policy::{Hook, Policy, Poll, Probe, Program};
-use guardian_core::role::Claim;
+use guardian_ledger::State;
+use guardian_ledger::copied_runners::CopiedRunners;
+use guardian_lifecycle::Observed;
 use guardian_objects::{Container, Pod, names};
+use guardian_policy::role::Claim;
+use guardian_policy::{Hook, Policy, Poll, Probe, Program};
+use guardian_recognition::persistence::Volumes;
 use kube::api::ListParams;
 use tokio::io::{AsyncRead, AsyncWrite};
 

@@ -6,12 +6,12 @@ use std::time::Duration;
 use guardian_cluster::guard::Guard;
 use guardian_cluster::managers;
 use guardian_cluster::set_view::SetView;
-use guardian_core::exclusion::Operation;
-use guardian_core::ledger::{Ledger, State};
-use guardian_core::policy::Policy;
-use guardian_core::request::{Progress, Requester};
+use guardian_ledger::exclusion::Operation;
+use guardian_ledger::{Ledger, State};
+use guardian_lifecycle::request::{Progress, Requester};
 use guardian_objects::gitops::Advice;
 use guardian_objects::{Pod, StatefulSet, names};
+use guardian_policy::Policy;
 use kube::api::{DeleteParams, Preconditions};
 use serde_json::Value;
 

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use guardian_cluster::revision::REVISION;
-use guardian_core::ledger::{self, Ledger};
-use guardian_core::policy::Policy;
-use guardian_core::request::outage::present_bypass;
+use guardian_ledger::Ledger;
+use guardian_lifecycle::request::outage::present_bypass;
 use guardian_objects::{Pod, StatefulSet, names, ordinal};
+use guardian_policy::Policy;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::ListParams;
 
@@ -27,7 +27,7 @@ impl View {
     pub(crate) async fn read(cluster: &Cluster, namespace: &str, name: &str) -> Result<Self, Failure> {
         let set = cluster.set(namespace, name).await?;
         let pods: Vec<Pod> = cluster.read_all("pods", namespace, &ListParams::default()).await?;
-        let ledger: Option<ConfigMap> = cluster.find(namespace, &ledger::name_for(name)).await?;
+        let ledger: Option<ConfigMap> = cluster.find(namespace, &guardian_ledger::name_for(name)).await?;
         Ok(Self {
             set,
             pods: pods.into_iter().filter_map(|pod| Some((ordinal(name, pod.name())?, pod))).collect(),
@@ -37,7 +37,7 @@ impl View {
 
     /// Whether the guardian acts on the StatefulSet now.
     pub(crate) fn is_guarded(&self) -> bool {
-        guardian_core::guard_status::is_guarded(&self.set)
+        guardian_admission::guard_status::is_guarded(&self.set)
     }
 
     /// The pods with the primary's role.
@@ -94,7 +94,7 @@ impl View {
         if let Some(episode) = state.and_then(|state| state.episodes.values().find(|episode| episode.pod == pod.name())) {
             return Some(format!("has not finished its {}", episode.hook));
         }
-        let is_current = |start: &&ledger::Start| container_id(pod, &start.container) == Some(&start.container_id);
+        let is_current = |start: &&guardian_ledger::Start| container_id(pod, &start.container) == Some(&start.container_id);
         match state.and_then(|state| state.answered.get(&ordinal)).filter(is_current) {
             None => Some(format!("waits for the guardian's controller{}", self.hold())),
             Some(start) => {
@@ -122,7 +122,7 @@ impl View {
             return Some("a failover or a restart of the whole cluster is in progress".to_owned());
         }
         let of_starts = self.pods.iter().find_map(|(ordinal, pod)| {
-            let is_current = |start: &&ledger::Start| container_id(pod, &start.container) == Some(&start.container_id);
+            let is_current = |start: &&guardian_ledger::Start| container_id(pod, &start.container) == Some(&start.container_id);
             match state.answered.get(ordinal).filter(is_current) {
                 None => Some(format!("the guardian has not finished with the start of {}{}", pod.name(), self.hold())),
                 Some(start) => start.unfinished.as_ref().map(|due| format!("{} has not succeeded in {}", due.hook, pod.name())),

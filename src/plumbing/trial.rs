@@ -1,10 +1,10 @@
-//! Runs a [trial pod](guardian_core::request::trial_pod), and tests the images of a database before a command restarts it.
+//! Runs a [trial pod](guardian_restart::trial_pod), and tests the images of a database before a command restarts it.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use guardian_core::request::trial_pod::{self, ImageTrial, Outcome};
 use guardian_objects::{Object, Pod};
+use guardian_restart::trial_pod::{self, ImageTrial, Outcome};
 
 use super::failure::Failure;
 use super::messages::printable;

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use guardian_core::request::Progress;
+use guardian_lifecycle::request::Progress;
 use tokio::time::{Instant, sleep};
 
 use super::failure::Failure;

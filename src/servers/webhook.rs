@@ -5,14 +5,15 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use guardian_core::admission::Settings;
+use guardian_admission::Settings;
 use guardian_webhook::Webhook;
 use guardian_webhook::audit::Audit;
 use guardian_webhook::configured::Configured;
 use guardian_webhook::paths::Paths;
+use guardian_webhook::server;
 use guardian_webhook::server::clients::Clients;
+use guardian_webhook::server::probe::Probe;
 use guardian_webhook::server::tls::{self, Certificates, Oldest};
-use guardian_webhook::server::{self, probe::Probe};
 use guardian_webhook::store::Store;
 use prometheus::Registry;
 use tokio_util::sync::CancellationToken;

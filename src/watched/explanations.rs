@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use guardian_cluster::event::{self, Digest};
 use guardian_cluster::mutex::Mutex;
-use guardian_core::known::SetSummary;
+use guardian_status::SetSummary;
 use k8s_openapi::api::core::v1::Event;
 use kube::api::ListParams;
 use kube::{Api, Client};

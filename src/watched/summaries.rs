@@ -2,10 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use guardian_core::known::{self, Namespace, Policies, SetSummary};
-use guardian_core::ledger;
-use guardian_core::policy::Approvals;
 use guardian_objects::{StatefulSet, names};
+use guardian_policy::Approvals;
+use guardian_status::{Namespace, Policies, SetSummary};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
@@ -29,7 +28,7 @@ impl Summaries {
     /// Brings the summaries up to date, and returns a notice about each thing that cannot be read.
     pub(crate) fn update(&mut self, scope: &Scope, watched: &Watched, now: Timestamp) -> Vec<String> {
         let mut notices = watched.failures(now);
-        let image = watched.webhook.state().first().and_then(|webhook| known::image(webhook));
+        let image = watched.webhook.state().first().and_then(|webhook| guardian_status::image(webhook));
         let approvals = approvals(watched, image.is_some(), &mut notices);
         let namespaces = namespaces(scope, watched, &mut notices);
         self.read_policies(watched, &namespaces, approvals.as_ref());
@@ -75,7 +74,7 @@ impl Summaries {
             let unchanged = before.remove(&stored.key).filter(|(before, _)| *before == version);
             let (version, mut summary) = unchanged.unwrap_or_else(|| {
                 let object = StatefulSet::from_json(serde_json::from_str(&stored.json).unwrap_or_default());
-                let guard = known::guard(&object, namespace, policies, image);
+                let guard = guardian_status::guard(&object, namespace, policies, image);
                 (version, SetSummary::of(namespace, &object, guard, policies, &BTreeMap::new(), None))
             });
             summary.namespace.clone_from(namespace);
@@ -84,10 +83,10 @@ impl Summaries {
     }
 
     fn add_pods_and_ledgers(&mut self, watched: &Watched) {
-        let mut pods = known::by_set(watched.pods.values(), &watched.explanations.complaints());
+        let mut pods = guardian_status::by_set(watched.pods.values(), &watched.explanations.complaints());
         for (key @ (namespace, name), (_, set)) in &mut self.sets {
             set.pods = pods.remove(set.object.uid()).unwrap_or_default();
-            set.stored = watched.ledgers.get(&(namespace.clone(), ledger::name_for(name)));
+            set.stored = watched.ledgers.get(&(namespace.clone(), guardian_ledger::name_for(name)));
             set.refused = watched.explanations.refusal(key);
         }
         watched.explanations.ask_about(self.sets());
@@ -100,7 +99,7 @@ fn approvals(watched: &Watched, is_installed: bool, notices: &mut Vec<String>) -
         return Some((map.resource_version().unwrap_or_default(), map.data.as_ref().map(Approvals::read).unwrap_or_default()));
     }
     if watched.is_listed(APPROVALS) && is_installed {
-        notices.push(known::without_approvals());
+        notices.push(guardian_status::without_approvals());
         return Some(("lost".to_owned(), Approvals::default()));
     }
     if watched.is_listed(APPROVALS) {

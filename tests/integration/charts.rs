@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-use guardian_core::policy::Engine;
+use guardian_policy::Engine;
 
 use super::command::guardian;
 

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use guardian_core::lint::RULES;
 use guardian_objects::names;
+use guardian_recognition::rules::RULES;
 use serde_json::{Value, json};
 
 use super::command::{guardian, run};
@@ -33,10 +33,10 @@ pub(super) fn audit_reasons() -> BTreeSet<String> {
 #[test]
 fn every_reason_of_the_audit_trail_and_every_verdict_is_documented() {
     let page = read("docs/commands.md");
-    assert_eq!(audit_reasons(), variants("crates/core/src/admission/verdict.rs", "Reason"));
+    assert_eq!(audit_reasons(), variants("crates/admission/src/verdict.rs", "Reason"));
     let section = page.split("\n## ").find(|section| section.starts_with("Verdicts")).expect("the section");
     let rows = section.lines().filter_map(|line| line.strip_prefix("| `")?.split('`').next());
-    assert_eq!(rows.map(str::to_owned).collect::<BTreeSet<_>>(), variants("crates/core/src/ledger/history.rs", "Verdict"));
+    assert_eq!(rows.map(str::to_owned).collect::<BTreeSet<_>>(), variants("crates/ledger/src/history.rs", "Verdict"));
 }
 
 /// Every page, by its path in the repository.

@@ -5,9 +5,9 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use guardian_core::exchange::{DataMount, DiskUsage, VolumeStep, removal};
-use guardian_core::ledger::Exchange;
-use guardian_core::ledger::SideName::{self, New, Old};
+use guardian_backup::exchange::{DataMount, DiskUsage, VolumeStep, removal};
+use guardian_ledger::Exchange;
+use guardian_ledger::SideName::{self, New, Old};
 use tempfile::TempDir;
 
 /// Stands in for each program that changes files. It kills the script when the number in the file `left` has run out.

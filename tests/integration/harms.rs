@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::process::Command;
 
-use guardian_core::policy::Engine;
+use guardian_policy::Engine;
 use serde::Deserialize;
 
 #[derive(Deserialize)]

@@ -10,7 +10,15 @@ use syn::{Attribute, Item, ItemUse, UseTree};
 pub(super) const PRODUCT: &[&str] = &[
     "crates/cluster/src",
     "crates/controller/src",
-    "crates/core/src",
+    "crates/admission/src",
+    "crates/advice/src",
+    "crates/backup/src",
+    "crates/ledger/src",
+    "crates/lifecycle/src",
+    "crates/policy/src",
+    "crates/recognition/src",
+    "crates/restart/src",
+    "crates/status/src",
     "crates/hook/src",
     "crates/objects/src",
     "crates/webhook/src",
@@ -171,7 +179,12 @@ impl<'ast> Visit<'ast> for Named {
 #[test]
 fn no_file_or_folder_imports_one_that_imports_it_back() {
     let of_crate = |src| circles(&Crate::read(src).imports()).into_iter().map(move |import| format!("{src}: {import}"));
-    let found: Vec<String> = PRODUCT.iter().copied().chain(["webhook-certs/src"]).flat_map(of_crate).collect();
+    let found: Vec<String> = PRODUCT
+        .iter()
+        .copied()
+        .chain(["webhook-certs/src", "crates/testing/src", "crates/testing/scripts/src"])
+        .flat_map(of_crate)
+        .collect();
     assert!(found.is_empty(), "move what these share into a module below them:\n{}", found.join("\n"));
 }
 
@@ -209,7 +222,7 @@ fn the_plumbing_imports_no_command() {
 fn only_the_servers_and_their_flags_import_the_webhook_or_the_controller() {
     let product = Crate::read("src");
     let users_in = |module| product.users_of(module, &["guardian_controller", "guardian_webhook"]);
-    let users = ["cli", "dashboard", "known", "ops", "plumbing"].map(users_in).concat();
+    let users = ["cli", "dashboard", "ops", "plumbing"].map(users_in).concat();
     assert_eq!(users, ["cli::webhook"], "move what they need into `guardian-cluster`");
 }
 
@@ -231,9 +244,21 @@ fn dependencies(package: &str) -> BTreeSet<&'static str> {
 }
 
 #[test]
-fn the_webhook_and_the_controller_do_not_depend_on_each_other() {
-    for (one, other) in [("guardian-webhook", "guardian-controller"), ("guardian-controller", "guardian-webhook")] {
-        let needed = dependencies(one);
-        assert!(needed.contains("guardian-cluster") && !needed.contains(other), "{one} needs {needed:?}");
+fn no_crate_depends_on_one_that_the_architecture_forbids() {
+    let other_products = ["guardian-backup", "guardian-advice", "guardian-status", "guardian-restart"];
+    let with_network = ["kube", "hyper"];
+    let rules = [
+        ("guardian-webhook", &other_products[..]),
+        ("guardian-webhook", &["guardian-controller"]),
+        ("guardian-controller", &other_products),
+        ("guardian-controller", &["guardian-webhook"]),
+        // These two depend on all other pure crates.
+        ("guardian-status", &with_network),
+        ("guardian-advice", &with_network),
+    ];
+    for (package, forbidden) in rules {
+        let needed = dependencies(package);
+        assert!(needed.contains("guardian-policy"), "{package} needs {needed:?}");
+        assert!(forbidden.iter().all(|name| !needed.contains(name)), "{package} needs one of {forbidden:?}");
     }
 }

@@ -98,7 +98,7 @@ fn who_changes_a_ledger_needs_the_right_that_the_controller_has_and_who_deletes_
     assert_eq!((&rules[0]["resources"], &rules[0]["operations"]), (&json!(["configmaps"]), &json!(["CREATE", "UPDATE"])));
     let text = |value: &Value| value.as_str().expect("a text").to_owned();
     let ours = text(&policy["spec"]["matchConditions"][0]["expression"]);
-    assert!(ours.contains(&format!("startsWith('{}')", guardian_core::ledger::NAME_PREFIX)), "{ours}");
+    assert!(ours.contains(&format!("startsWith('{}')", guardian_ledger::NAME_PREFIX)), "{ours}");
     assert!(ours.contains(&format!("== '{}'", guardian_objects::names::APPROVALS)), "{ours}");
 
     let (asked, rest) =

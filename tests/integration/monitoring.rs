@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use guardian_core::reason::Hold;
+use guardian_policy::reason::WaitReason;
 use serde_json::Value;
 
 const ALERTS: &str = "manifests/monitoring/alerts.yaml";
@@ -214,23 +214,23 @@ fn every_reason_that_can_hold_a_set_has_an_alert() {
         let expression = text(&rule["expr"]);
         let Some((_, matcher)) = expression.split_once("guardian_held{reason=") else { continue };
         for word in matcher.split('"').nth(1).expect("a matcher").split('|') {
-            let held = Hold::ALL.iter().filter(|hold| match word.strip_suffix(".*") {
+            let held = WaitReason::ALL.iter().filter(|hold| match word.strip_suffix(".*") {
                 Some(start) => hold.as_str().starts_with(start),
                 None => hold.as_str() == word,
             });
-            let held: Vec<&Hold> = held.collect();
+            let held: Vec<&WaitReason> = held.collect();
             assert!(!held.is_empty(), "{word} is no reason");
             for hold in held {
                 covered.entry(hold.to_string()).or_default().push(text(&rule["alert"]).to_owned());
             }
         }
     }
-    for hold in Hold::ALL {
+    for hold in WaitReason::ALL {
         let alerts = covered.get(hold.as_str()).map_or(0, Vec::len);
         // These hold nothing: two only occur in records, and the last one is a note.
-        let told = matches!(hold, Hold::NoPolicy | Hold::NoHook | Hold::OtherBudget);
+        let told = matches!(hold, WaitReason::NoPolicy | WaitReason::NoHook | WaitReason::OtherBudget);
         assert_eq!(alerts, usize::from(!told), "{hold}: {covered:?}");
-        let has_section = matches!(hold, Hold::OnHold | Hold::PolicyNotApproved);
+        let has_section = matches!(hold, WaitReason::OnHold | WaitReason::PolicyNotApproved);
         assert!(told || has_section || page.contains(&format!("`{hold}`")), "{hold} is not in the runbook");
     }
 }

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use guardian_core::policy::Engine;
+use guardian_policy::Engine;
 use serde_json::Value;
 
 use super::command::guardian;

@@ -19,7 +19,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
 
 use guardian_cluster::clock::Clock;
-use guardian_core::policy;
 use guardian_objects::names;
 use guardian_testing::sim::{Key, Resource};
 use guardian_testing::{Api, Fault, Served};
@@ -59,7 +58,7 @@ impl World {
     /// Stores an approved policy.
     fn policy(&self, text: &str) {
         self.unapproved(text);
-        let digest = policy::digest(&BTreeMap::from([(names::POLICY_KEY.to_owned(), text.to_owned())]));
+        let digest = guardian_policy::digest(&BTreeMap::from([(names::POLICY_KEY.to_owned(), text.to_owned())]));
         self.approvals(&json!({format!("shop.{digest}"): ""}));
     }
 

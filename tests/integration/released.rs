@@ -7,13 +7,13 @@ use std::sync::Arc;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use guardian_core::admission::{ClusterFacts, Review, Settings, judge};
-use guardian_core::backup::announcement::{self, Announcement};
-use guardian_core::backup::rescheduling;
-use guardian_core::ledger::{Ledger, Outage};
-use guardian_core::policy::{self, Approvals};
+use guardian_admission::{ClusterFacts, Review, Settings, judge};
+use guardian_backup::rescheduling;
 use guardian_hook::protocol::Installed;
+use guardian_ledger::announcement::{self, Announcement};
+use guardian_ledger::{Ledger, Outage};
 use guardian_objects::{ConfigMap, CronJob, Object, of_kind};
+use guardian_policy::Approvals;
 use guardian_policy_text::manifest;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -92,7 +92,7 @@ struct Accepted {
 fn a_policy_that_was_accepted_stays_accepted_and_approved() {
     for Accepted { data, digest } in lines("policies.jsonl") {
         let text = &data["policy.yaml"];
-        let policy = policy::parse("redis", &data).unwrap_or_else(|invalid| panic!("{invalid}\n{text}"));
+        let policy = guardian_policy::parse("redis", &data).unwrap_or_else(|invalid| panic!("{invalid}\n{text}"));
         let approvals = BTreeMap::from([(
             format!("shop.{digest}"),
             r#"{"policy":"redis","user":"ann","time":"2026-12-20T10:00:00Z"}"#.to_owned(),
@@ -138,7 +138,7 @@ impl Stored {
         let mut data: BTreeMap<String, String> = serde_json::from_value(self.policy["data"].clone()).expect("texts");
         data.insert("another.sh".to_owned(), "#!/bin/sh\n".to_owned());
         let (namespace, name) = ("shop", self.policy["metadata"]["name"].as_str().expect("a name"));
-        let edited = Arc::new(policy::parse(name, &data).expect("a policy"));
+        let edited = Arc::new(guardian_policy::parse(name, &data).expect("a policy"));
         let policies = BTreeMap::from([(namespace.to_owned(), BTreeMap::from([(name.to_owned(), edited)]))]);
         let facts = ClusterFacts { policies, ..ClusterFacts::default() };
 

@@ -5,7 +5,6 @@ use std::io::{BufRead as _, BufReader};
 use std::process::{Child, Command, Stdio};
 
 use guardian_cluster::clock::Clock;
-use guardian_core::policy;
 use guardian_objects::names;
 use guardian_testing::sim::Resource;
 use guardian_testing::{Api, Served};
@@ -53,7 +52,7 @@ impl Scene {
         let approvals: BTreeMap<String, String> = policies
             .iter()
             .map(|text| BTreeMap::from([(names::POLICY_KEY.to_owned(), text.clone())]))
-            .map(|data| (format!("shop.{}", policy::digest(&data)), String::new()))
+            .map(|data| (format!("shop.{}", guardian_policy::digest(&data)), String::new()))
             .collect();
         scene.api.put("v1", "configmaps", "stateful-guardian", names::APPROVALS, &json!({"data": approvals}));
         scene.set("redis", 3, 2, Some("main"));

@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::Command;
 
-use guardian_core::policy::Engine;
+use guardian_policy::Engine;
 use serde_json::json;
 use tempfile::TempDir;
 

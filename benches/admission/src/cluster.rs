@@ -51,8 +51,8 @@ fn configuration(path: &str) -> Value {
 #[cfg(test)]
 mod tests {
     use guardian_bench_core::NAMESPACES;
-    use guardian_core::policy::{Approvals, digest, parse};
     use guardian_objects::names;
+    use guardian_policy::{Approvals, digest, parse};
     use k8s_openapi::api::core::v1::ConfigMap;
     use kube::api::ListParams;
     use kube::config::{KubeConfigOptions, Kubeconfig};

@@ -7,9 +7,9 @@ mod review;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use guardian_core::admission::{ClusterFacts, Review, Settings, judge};
-use guardian_core::policy::{self, Approval};
+use guardian_admission::{ClusterFacts, Review, Settings, judge};
 use guardian_objects::names;
+use guardian_policy::Approval;
 use jiff::Timestamp;
 pub use review::{Case, case, names};
 use serde::Deserialize;
@@ -67,7 +67,7 @@ pub fn policies() -> Result<Vec<Value>, SetupError> {
 /// If the policy cannot be parsed.
 pub fn approvals() -> Result<Value, SetupError> {
     let ConfigMap { metadata, data } = ConfigMap::read()?;
-    let digest = policy::digest(&data);
+    let digest = guardian_policy::digest(&data);
     let mut approved = BTreeMap::new();
     for namespace in namespaces() {
         let (policy, digest, user) = (metadata.name.clone(), digest.clone(), "bench".to_owned());
@@ -83,7 +83,7 @@ pub fn approvals() -> Result<Value, SetupError> {
 /// If the policy cannot be parsed.
 pub fn facts() -> Result<ClusterFacts, SetupError> {
     let ConfigMap { metadata, data } = ConfigMap::read()?;
-    let policy = Arc::new(policy::parse(&metadata.name, &data)?);
+    let policy = Arc::new(guardian_policy::parse(&metadata.name, &data)?);
     let of_namespace = |namespace| (namespace, BTreeMap::from([(metadata.name.clone(), Arc::clone(&policy))]));
     Ok(ClusterFacts {
         policies: namespaces().map(of_namespace).collect(),
@@ -114,11 +114,11 @@ pub enum SetupError {
     Yaml(#[from] serde_saphyr::Error),
     /// The policy is invalid.
     #[error("benches/core/policy.yaml is not a policy: {0}")]
-    Policy(#[from] policy::Invalid),
+    Policy(#[from] guardian_policy::Invalid),
     /// The approvals of so many namespaces do not fit into a ConfigMap.
     #[error(transparent)]
-    Approvals(#[from] policy::Full),
+    Approvals(#[from] guardian_policy::Full),
     /// A generated review is invalid.
     #[error(transparent)]
-    Review(#[from] guardian_core::admission::ReviewError),
+    Review(#[from] guardian_admission::ReviewError),
 }

@@ -8,8 +8,8 @@ use std::io::Write as _;
 use std::path::PathBuf;
 use std::process::{Command, ExitCode};
 
+use guardian_admission::Settings;
 use guardian_bench_core::{IMAGE, SetupError, answer, case, facts, names};
-use guardian_core::admission::Settings;
 
 /// In percent of the recorded count: a case fails above this.
 const MOST: u64 = 110;

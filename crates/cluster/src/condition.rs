@@ -1,6 +1,6 @@
 //! The conditions in the status of an object: whether a pod is ready, and what they say about a resize (KEP-1287).
 
-use guardian_core::lifecycle::Resizing;
+use guardian_lifecycle::Resizing;
 use jiff::Timestamp;
 use serde::Deserialize;
 

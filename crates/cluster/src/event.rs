@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use guardian_core::pending::complaint;
+use guardian_ledger::pending::complaint;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Event;
 

@@ -2,9 +2,8 @@
 
 use std::sync::Arc;
 
-use guardian_core::policy::{Policies, Policy, Revisions, opt_out};
-use guardian_core::reason;
 use guardian_objects::names;
+use guardian_policy::{Policies, Policy, Revisions, opt_out, reason};
 use kube::ResourceExt as _;
 
 use super::observed::StatefulSet;
@@ -12,11 +11,11 @@ use super::observed::StatefulSet;
 /// The result of looking for a StatefulSet's policy.
 pub enum Guard {
     /// The policy in force; and if there is a later edit that is not in force, the reason.
-    Policy(Arc<Policy>, Option<(reason::Hold, String)>),
+    Policy(Arc<Policy>, Option<(reason::WaitReason, String)>),
     /// Nothing is guarded.
     NoPolicy,
     /// Nothing is done, because a policy that may apply is not approved or cannot be read: which, and what to do about it.
-    Held(reason::Hold, String),
+    Held(reason::WaitReason, String),
 }
 
 impl Guard {
@@ -45,8 +44,8 @@ impl Guard {
         {
             let (name, revision) = (&policy.name, &policy.revision);
             let edited = match &revisions.stored {
-                Err(error) => Some((reason::Hold::PolicyInvalid, "cannot be read", error.clone())),
-                Ok(_) => revisions.waiting().map(|_| (reason::Hold::PolicyNotApproved, "is not approved", approve(name))),
+                Err(error) => Some((reason::WaitReason::PolicyInvalid, "cannot be read", error.clone())),
+                Ok(_) => revisions.waiting().map(|_| (reason::WaitReason::PolicyNotApproved, "is not approved", approve(name))),
             };
             let edited = edited.map(|(reason, is, then)| {
                 (reason, format!("the last edit of policy {name} {is}, so revision {revision} stays active: {then}"))
@@ -55,13 +54,13 @@ impl Guard {
         }
         if let Some(policy) = choose(Revisions::waiting).and_then(Revisions::waiting) {
             let why = format!("policy {} is not approved: {}", policy.name, approve(&policy.name));
-            return Self::Held(reason::Hold::PolicyNotApproved, why);
+            return Self::Held(reason::WaitReason::PolicyNotApproved, why);
         }
         let named = set.annotations().get(names::POLICY);
         let mut bad = policies.of(namespace).filter_map(|(name, revisions)| Some((name, revisions.stored.as_ref().err()?)));
         let bad = bad.find(|(name, _)| named.is_none_or(|named| named == *name));
         bad.map_or(Self::NoPolicy, |(name, error)| {
-            Self::Held(reason::Hold::PolicyInvalid, format!("policy {name} cannot be read: {error}"))
+            Self::Held(reason::WaitReason::PolicyInvalid, format!("policy {name} cannot be read: {error}"))
         })
     }
 }
@@ -70,8 +69,8 @@ impl Guard {
 mod tests {
     use std::collections::BTreeMap;
 
-    use guardian_core::policy::{Approvals, digest};
     use guardian_objects::names::POLICY_KEY;
+    use guardian_policy::{Approvals, digest};
     use serde_json::json;
 
     use super::*;

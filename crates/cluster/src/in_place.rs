@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use guardian_core::copied_runners::{CopiedRunner, CopiedRunners, CopyState, RunnerPlace};
-use guardian_core::in_place;
-use guardian_core::version;
+use guardian_admission::in_place;
 use guardian_hook::protocol::{self, SPEC_VARIABLE};
+use guardian_ledger::copied_runners::{CopiedRunner, CopiedRunners, CopyState, RunnerPlace};
+use guardian_ledger::version;
 use guardian_objects::{Pod, names};
 use kube::api::{ApiResource, DynamicObject, Patch, PatchParams};
 use kube::{Api, Client};

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use guardian_core::ledger::{Ledger, LedgerError, name_for};
+use guardian_ledger::{Ledger, LedgerError, name_for};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{ObjectMeta, PostParams};
 use kube::{Api, ResourceExt as _};

@@ -1,6 +1,6 @@
 //! Reads the LimitRanges and ResourceQuotas of a namespace.
 
-use guardian_core::admission::Limits;
+use guardian_admission::Limits;
 use guardian_objects::Object;
 use k8s_openapi::api::core::v1::{LimitRange, ResourceQuota};
 use kube::api::ListParams;

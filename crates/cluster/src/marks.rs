@@ -1,7 +1,7 @@
 //! The mark on a PVC that holds the data of a member: the name of the StatefulSet, and the UID of the PVC. Backup tools and files write PVCs anew with all of
 //! their annotations, so a mark counts only on the PVC for which it was written.
 
-use guardian_core::lifecycle::Volume;
+use guardian_lifecycle::Volume;
 use guardian_objects::names;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde_json::{Value, json};

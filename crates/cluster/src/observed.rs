@@ -25,10 +25,10 @@ mod stopping;
 
 pub use around::{Budget, Namespace, Node, Service};
 pub use claim::{Claim, StorageClass, claimants};
-use guardian_core::capacity::LastWords;
-use guardian_core::copied_runners::CopiedRunners;
-use guardian_core::ledger::{Record, Rest, Verdict};
-use guardian_core::lifecycle::{self, ContainerSpec, Departed, Requirements};
+use guardian_ledger::copied_runners::CopiedRunners;
+use guardian_ledger::{Record, Rest, Verdict};
+use guardian_lifecycle::capacity::LastWords;
+use guardian_lifecycle::{ContainerSpec, Departed, Requirements};
 use guardian_objects::names;
 use hook_report::HookReport;
 use jiff::Timestamp;
@@ -57,7 +57,7 @@ pub struct Pod {
     status: PodStatus,
     /// What keeps it from starting.
     #[serde(skip)]
-    pending: Option<Box<lifecycle::Pending>>,
+    pending: Option<Box<guardian_lifecycle::Pending>>,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -232,10 +232,10 @@ impl Pod {
         self.metadata.owner_references.iter().flatten().find(|owner| owner.controller == Some(true))
     }
 
-    fn container(&self, status: &ContainerStatus) -> lifecycle::Container {
+    fn container(&self, status: &ContainerStatus) -> guardian_lifecycle::Container {
         let spec = self.spec.containers.iter().find(|spec| spec.name == status.name);
         let given = status.resources.as_ref().map(|resources| resources.limits).unwrap_or_default();
-        lifecycle::Container {
+        guardian_lifecycle::Container {
             resources: spec.map(|spec| spec.resources(given)).unwrap_or_default(),
             is_probed: spec.is_some_and(ContainerSpec::is_probed),
             ..status.observed()
@@ -243,7 +243,7 @@ impl Pod {
     }
 
     /// As the core sees it. `None` if it does not belong to the StatefulSet with this UID.
-    pub fn observed(&self, set_uid: &str) -> Option<lifecycle::Pod> {
+    pub fn observed(&self, set_uid: &str) -> Option<guardian_lifecycle::Pod> {
         if self.controller()?.uid != set_uid {
             return None;
         }
@@ -251,7 +251,7 @@ impl Pod {
         let deleted = metadata.deletion_timestamp.as_ref().map(|time| time.0);
         let grace = jiff::SignedDuration::from_secs(metadata.deletion_grace_period_seconds.unwrap_or_default());
         let agent = self.status.init_container_statuses.iter().find(|status| status.name == names::AGENT);
-        Some(lifecycle::Pod {
+        Some(guardian_lifecycle::Pod {
             name: metadata.name.clone()?,
             uid: metadata.uid.clone()?,
             version: metadata.resource_version.clone().unwrap_or_default(),
@@ -289,9 +289,9 @@ impl Pod {
 }
 
 /// Parses `UNTIL REASON`. Without a valid time there is no request.
-fn shed_request(text: &str) -> Option<lifecycle::ShedRequest> {
+fn shed_request(text: &str) -> Option<guardian_lifecycle::ShedRequest> {
     let (until, why) = text.split_once(' ').unwrap_or((text, ""));
-    Some(lifecycle::ShedRequest { until: until.parse().ok()?, why: why.trim().to_owned() })
+    Some(guardian_lifecycle::ShedRequest { until: until.parse().ok()?, why: why.trim().to_owned() })
 }
 
 impl ContainerStatus {
@@ -307,12 +307,12 @@ impl ContainerStatus {
         ended.filter(|ended| ended.failed.is_some())
     }
 
-    fn observed(&self) -> lifecycle::Container {
-        lifecycle::Container {
+    fn observed(&self) -> guardian_lifecycle::Container {
+        guardian_lifecycle::Container {
             id: self.container_id.clone(),
             running_since: self.state.running.as_ref().map(|r| r.started_at.unwrap_or(Timestamp::UNIX_EPOCH)),
             restarts: self.restart_count,
-            last: self.last_state.terminated.as_ref().map(|t| lifecycle::Terminated {
+            last: self.last_state.terminated.as_ref().map(|t| guardian_lifecycle::Terminated {
                 reason: t.reason.clone(),
                 exit_code: t.exit_code,
                 signal: t.signal,
@@ -320,7 +320,7 @@ impl ContainerStatus {
                 by_probe: false,
                 is_unclear: false,
             }),
-            resources: lifecycle::Resources::default(),
+            resources: guardian_lifecycle::Resources::default(),
             is_probed: false,
         }
     }

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::Stream;
-use guardian_core::policy::{self, Approvals, Policies};
 use guardian_objects::names;
+use guardian_policy::{Approvals, Policies};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::ObjectMeta;
 use kube::runtime::watcher::Event;
@@ -84,7 +84,7 @@ impl WatchedPolicies {
     pub fn needs_approvals(&self, event: &Event<ConfigMap>) -> bool {
         match event {
             Event::Apply(map) => {
-                let digest = policy::digest(map.data.as_ref().unwrap_or(&BTreeMap::new()));
+                let digest = guardian_policy::digest(map.data.as_ref().unwrap_or(&BTreeMap::new()));
                 !self.policies.is_approved(&identity(map).0, &digest)
             }
             Event::InitDone => self.policies.count().1 > 0,
@@ -257,8 +257,8 @@ fn identity(map: &ConfigMap) -> (String, String) {
 
 #[cfg(test)]
 mod tests {
-    use guardian_core::policy::digest;
     use guardian_objects::names::POLICY_KEY;
+    use guardian_policy::digest;
 
     use super::*;
 

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use guardian_core::ledger::{Episode, Run, State};
-use guardian_core::lifecycle::{Cluster, Data, Observed, Pod, facts, is_new, joins, last_primary, primary, snapshot};
-use guardian_core::policy::{Hook, Policy, Program};
 use guardian_hook::protocol::{PROTOCOL, Request};
+use guardian_ledger::{Episode, Run, State};
+use guardian_lifecycle::{Cluster, Data, Observed, Pod, facts, is_new, joins, last_primary, primary, snapshot};
+use guardian_policy::{Hook, Policy, Program};
 
 use crate::runner::{HeldFor, Order, Snapshots};
 

@@ -1,9 +1,9 @@
 //! A single StatefulSet as the controller would see it, for the command line: `guardian run` claims its run on the same view and sends the
 //! same request.
 
-use guardian_core::lifecycle::{self, Observed};
-use guardian_core::policy::Policies;
+use guardian_lifecycle::Observed;
 use guardian_objects as objects;
+use guardian_policy::Policies;
 use serde::Deserialize as _;
 
 use super::guard::Guard;
@@ -32,7 +32,7 @@ impl SetView {
         let mut pods: Vec<Pod> = pods.into_iter().map(|pod| Pod::deserialize(pod.into_json())).collect::<Result<_, _>>()?;
         pods.iter_mut().for_each(Pod::slim);
         let of_set = set.observed(hold);
-        let by_ordinal = |pod: &Pod| -> Option<(u32, lifecycle::Pod)> {
+        let by_ordinal = |pod: &Pod| -> Option<(u32, guardian_lifecycle::Pod)> {
             let pod = pod.observed(&of_set.uid)?;
             let ordinal = pod.name.strip_prefix(&of_set.name)?.strip_prefix('-')?.parse().ok()?;
             of_set.ordinals.contains(&ordinal).then_some((ordinal, pod))

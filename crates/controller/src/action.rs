@@ -25,13 +25,13 @@ pub(super) mod snapshot;
 use std::collections::BTreeMap;
 
 pub(super) use ask::queries;
-use guardian_cluster::ApiError;
-use guardian_cluster::errors;
 use guardian_cluster::mutex::Mutex;
 pub(super) use guardian_cluster::run_hook::{order, surroundings};
 use guardian_cluster::set_key::SetKey;
-use guardian_core::lifecycle::{Decision, Held, Observed, Step, Upkeep, setback};
-use guardian_core::reason;
+use guardian_cluster::{ApiError, errors};
+use guardian_ledger::ReportedWait;
+use guardian_lifecycle::{Decision, Observed, Step, Upkeep, setback};
+use guardian_policy::reason;
 use jiff::SignedDuration;
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::Pod;
@@ -42,7 +42,7 @@ use refusal::{DENIED_PAUSE, held, pause};
 #[derive(Default)]
 pub(super) struct Refused {
     /// Holds to report.
-    pub(super) holds: Vec<Held>,
+    pub(super) holds: Vec<ReportedWait>,
     /// When to try again.
     pub(super) again: Option<SignedDuration>,
 }
@@ -75,7 +75,7 @@ enum Refusal {
     /// Trying again is useless; the core ends the episode.
     ForGood(String),
     /// The next attempt may succeed.
-    ForNow(Held),
+    ForNow(ReportedWait),
 }
 
 impl Actions {
@@ -94,7 +94,7 @@ impl Actions {
     }
 
     /// The temporary refusals for a StatefulSet, until the next attempt.
-    pub(super) fn holds(&self, set: &SetKey) -> Vec<Held> {
+    pub(super) fn holds(&self, set: &SetKey) -> Vec<ReportedWait> {
         let all = self.refused.lock();
         let for_now = |refusal: &Refusal| match refusal {
             Refusal::ForNow(held) => Some(held.clone()),
@@ -160,7 +160,7 @@ impl Actions {
             match service::select_serving(&self.client, observed, change).await {
                 Ok(None) => {}
                 Ok(Some(why)) => {
-                    refused.holds.push(Held { scenario: "shed", reason: reason::Hold::NotSelected, why });
+                    refused.holds.push(ReportedWait { scenario: "shed", reason: reason::WaitReason::NotSelected, why });
                     refused.ask_again(DENIED_PAUSE);
                 }
                 Err(error) => refused.take("shed", Err(error)),

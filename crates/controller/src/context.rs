@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use guardian_cluster::clock::Clock;
 use guardian_cluster::set_key::SetKey;
-use guardian_core::ledger::State;
-use guardian_core::lifecycle::{Observed, Pod};
-use guardian_core::policy::Policy;
+use guardian_ledger::State;
+use guardian_lifecycle::{Observed, Pod};
+use guardian_policy::Policy;
 
 use super::action::Actions;
 use super::collect::Collector;

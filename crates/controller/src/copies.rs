@@ -13,9 +13,9 @@ use guardian_cluster::in_place::{self, Runner, Target};
 use guardian_cluster::mutex::Mutex;
 use guardian_cluster::runner::Exec;
 use guardian_cluster::set_key::SetKey;
-use guardian_core::lifecycle::{Held, Observed, Pod};
-use guardian_core::policy::Policy;
-use guardian_core::{reason, version};
+use guardian_ledger::{ReportedWait, version};
+use guardian_lifecycle::{Observed, Pod};
+use guardian_policy::{Policy, reason};
 use jiff::{SignedDuration, Timestamp};
 use kube::Client;
 
@@ -80,7 +80,7 @@ impl Copies {
             let work = of_set.entry(pod.uid.clone()).or_default();
             work.vanished.extend(vanished.iter().filter(|(uid, _)| *uid == pod.uid).map(|(_, container)| container.clone()));
             let mut containers = Vec::new();
-            for name in guardian_core::in_place::containers(policy, &pod.first_container) {
+            for name in policy.runner_containers(&pod.first_container) {
                 let Some(status) = pod.containers.get(name).filter(|_| pod.runs(name)) else { continue };
                 match copies.due(name, &status.id, version::PRESENT) {
                     Some(due) if now < due => wakes.push(due),
@@ -120,11 +120,11 @@ impl Copies {
     }
 
     /// Says which pod of a StatefulSet cannot be reached.
-    pub(crate) fn hold(&self, set: &SetKey, now: Timestamp) -> Option<Held> {
+    pub(crate) fn hold(&self, set: &SetKey, now: Timestamp) -> Option<ReportedWait> {
         let all = self.pods.lock();
         let mut failures = all.get(set)?.values().filter_map(|work| work.failure.as_ref());
         let failure = failures.find(|failure| now.duration_since(failure.since) >= PATIENCE)?;
-        Some(Held { scenario: "", reason: reason::Hold::NoRunner, why: failure.why.clone() })
+        Some(ReportedWait { scenario: "", reason: reason::WaitReason::NoRunner, why: failure.why.clone() })
     }
 
     pub(crate) fn forget(&self, set: &SetKey) {

@@ -9,7 +9,7 @@ use std::time::Duration;
 use guardian_cluster::mutex::Mutex;
 use guardian_cluster::observed::StatefulSet;
 use guardian_cluster::set_key::SetKey;
-use guardian_core::lifecycle::Departed;
+use guardian_lifecycle::Departed;
 use kube::runtime::watcher::Event;
 use tokio::time::Instant;
 

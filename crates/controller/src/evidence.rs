@@ -10,12 +10,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures::{StreamExt as _, stream};
-use guardian_cluster::errors;
 use guardian_cluster::mutex::Mutex;
-use guardian_cluster::{ApiError, call};
-use guardian_core::capacity::LastWords;
-use guardian_core::ledger::State;
-use guardian_core::lifecycle::{Container, Departed, Observed, Pod};
+use guardian_cluster::{ApiError, call, errors};
+use guardian_ledger::State;
+use guardian_lifecycle::capacity::LastWords;
+use guardian_lifecycle::{Container, Departed, Observed, Pod};
 use k8s_openapi::api::core::v1::Event;
 use kube::api::ListParams;
 use kube::{Api, Client};

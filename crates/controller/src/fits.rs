@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use guardian_cluster::mutex::Mutex;
 use guardian_cluster::observed::StatefulSet;
 use guardian_cluster::set_key::SetKey;
-use guardian_core::policy::Policy;
+use guardian_policy::Policy;
 
 #[derive(Default)]
 pub(super) struct Fits(Mutex<BTreeMap<SetKey, (Tested, bool)>>);

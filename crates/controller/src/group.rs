@@ -2,9 +2,9 @@
 
 use guardian_cluster::errors;
 use guardian_cluster::set_key::SetKey;
-use guardian_core::ledger::Turn;
-use guardian_core::lifecycle::{Group, GroupMember, group_member};
-use guardian_core::policy::Policy;
+use guardian_ledger::Turn;
+use guardian_lifecycle::{Group, GroupMember, group_member};
+use guardian_policy::Policy;
 
 use super::Context;
 use super::action::grant;

@@ -2,7 +2,7 @@
 
 use guardian_cluster::lease::{began, holder, number};
 use guardian_cluster::set_key::SetKey;
-use guardian_core::lifecycle::{HandOver, ScaleIn};
+use guardian_lifecycle::{HandOver, ScaleIn};
 use guardian_objects::names;
 use k8s_openapi::api::coordination::v1::Lease;
 

@@ -1,18 +1,18 @@
-//! Guards the pods whose template lacks the guardian's part. [`guardian_core::in_place`] decides which StatefulSets that applies to.
+//! Guards the pods whose template lacks the guardian's part. [`guardian_admission::in_place`] decides which StatefulSets that applies to.
 //!
 //! A StatefulSet is marked first, then its pods are labelled, and then they get the runner. The way back has the same order.
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use guardian_admission::{guard_status, in_place};
 use guardian_cluster::guard::Guard;
 use guardian_cluster::observed::StatefulSet;
 use guardian_cluster::set_key::SetKey;
 use guardian_cluster::{ApiError, call, errors};
-use guardian_core::lifecycle::Observed;
-use guardian_core::policy::Policy;
-use guardian_core::{guard_status, in_place};
+use guardian_lifecycle::Observed;
 use guardian_objects::names;
+use guardian_policy::Policy;
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{ApiResource, DynamicObject, Patch, PatchParams};
 use kube::{Api, ResourceExt as _};

@@ -10,9 +10,8 @@ use std::task::Poll;
 use std::time::Duration;
 
 use guardian_cluster::clock::Clock;
-use guardian_cluster::errors;
-use guardian_cluster::{ApiError, call};
-use guardian_core::version;
+use guardian_cluster::{ApiError, call, errors};
+use guardian_ledger::version;
 use guardian_objects::names::LEASE;
 use k8s_openapi::api::coordination::v1::{Lease, LeaseSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{MicroTime, ObjectMeta};

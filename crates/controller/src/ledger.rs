@@ -12,7 +12,7 @@ use guardian_cluster::mutex::Mutex;
 use guardian_cluster::set_key::SetKey;
 use guardian_cluster::watch::{Names, events, labelled, quiet};
 use guardian_cluster::{ApiError, call};
-use guardian_core::ledger::{Episode, Ledger, LedgerError, NAME_PREFIX, State, name_for};
+use guardian_ledger::{Episode, Ledger, LedgerError, NAME_PREFIX, State, name_for};
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::api::{GetParams, PartialObjectMeta};

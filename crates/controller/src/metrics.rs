@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use guardian_cluster::registered::{counters, gauge, histogram, histograms, registered};
 use guardian_cluster::set_key::SetKey;
-use guardian_core::ledger::{self, Record, State, TaskRun};
+use guardian_ledger::{Record, State, TaskRun};
 use of_sets::OfSets;
 use prometheus::proto::MetricType::{COUNTER, GAUGE};
 use prometheus::{Histogram, HistogramVec, IntCounterVec, IntGauge, Registry};
@@ -299,7 +299,7 @@ impl Metrics {
 
     /// Sets the latest failures of a StatefulSet according to its history, which a new leader knows too.
     pub(super) fn remembers(&self, set: &SetKey, history: impl Iterator<Item = Record>) {
-        let failed: Vec<Record> = ledger::failures(history).collect();
+        let failed: Vec<Record> = guardian_ledger::failures(history).collect();
         let mut latest = BTreeMap::new();
         for record in &failed {
             let at = record.at.as_second();

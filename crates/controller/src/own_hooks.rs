@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use guardian_cluster::mutex::Mutex;
 use guardian_cluster::set_key::SetKey;
-use guardian_core::ledger::Record;
+use guardian_ledger::Record;
 
 /// Number of failures, of 100 bytes each, that are remembered as recorded, because the status of a pod contains them as long as it exists. Beyond it
 /// all are forgotten, and looked up in the ledger if their pod changes.

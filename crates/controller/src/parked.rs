@@ -3,11 +3,9 @@
 
 use std::time::Duration;
 
-use guardian_cluster::errors;
 use guardian_cluster::ledger::read;
-use guardian_cluster::{ApiError, call};
-use guardian_core::exchange;
-use guardian_core::ledger::name_for;
+use guardian_cluster::{ApiError, call, errors};
+use guardian_ledger::name_for;
 use guardian_objects::names;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, Pod};
@@ -49,7 +47,8 @@ async fn release(client: &Client, pod: &ObjectMeta, is_namespace_deleted: bool) 
         let set_object = stored.map(|set| guardian_objects::StatefulSet::from_json(json!(set)));
         let map = call("read the ledger of a parked pod", maps.get_opt(&name_for(set))).await?;
         let Ok(ledger) = map.as_ref().map(read).transpose() else { return Ok(()) };
-        if !exchange::releases(ledger.as_ref().and_then(|ledger| ledger.state.exchange()), set_object.as_ref()) {
+        if !guardian_admission::layout::releases(ledger.as_ref().and_then(|ledger| ledger.state.exchange()), set_object.as_ref())
+        {
             return Ok(());
         }
     }

@@ -6,10 +6,9 @@ use std::time::Duration;
 use guardian_cluster::errors;
 use guardian_cluster::ledger::StoredLedger;
 use guardian_cluster::set_key::SetKey;
-use guardian_core::ledger::{LedgerError, State};
-use guardian_core::lifecycle::{Decision, Held, Observed, Step, decide, thaws};
-use guardian_core::policy::Policy;
-use guardian_core::reason;
+use guardian_ledger::{LedgerError, ReportedWait, State};
+use guardian_lifecycle::{Decision, Observed, Step, decide, thaws};
+use guardian_policy::{Policy, reason};
 use jiff::Timestamp;
 use tokio::time::Instant;
 
@@ -26,7 +25,7 @@ pub(super) struct Pass<'a> {
     pub(super) observed: &'a Observed,
     pub(super) policy: Option<&'a Policy>,
     /// A later edit of the policy that is not in force.
-    pub(super) edited: Option<Held>,
+    pub(super) edited: Option<ReportedWait>,
 }
 
 impl Pass<'_> {
@@ -99,7 +98,7 @@ impl Pass<'_> {
             context.actions.announce(observed, &says, &mut refused).await;
         }
 
-        let held = |reason, why| Held { scenario: "", reason, why };
+        let held = |reason, why| ReportedWait { scenario: "", reason, why };
         let (mut holds, mut wakes) = (decision.holds.clone(), Vec::from_iter(decision.wake));
         wakes.extend((!are_told).then(|| now.checked_add(starts::TELL_AGAIN).ok()).flatten());
         wakes.extend(refused.again.and_then(|pause| now.checked_add(pause).ok()));
@@ -113,10 +112,10 @@ impl Pass<'_> {
         holds.extend(context.actions.holds(key));
         match context.runs.wait_of(key) {
             Some(Wait::Short(late)) => wakes.extend(now.checked_add(late.duration_since(Instant::now())).ok()),
-            Some(Wait::Long(why)) => holds.push(held(reason::Hold::Braked, why)),
+            Some(Wait::Long(why)) => holds.push(held(reason::WaitReason::Braked, why)),
             None => {}
         }
-        holds.extend(context.collector.members_files(key).map(|why| held(reason::Hold::MembersNotCurrent, why)));
+        holds.extend(context.collector.members_files(key).map(|why| held(reason::WaitReason::MembersNotCurrent, why)));
         holds.extend(starts::holds(observed, policy, state, &starting));
         match starts::hold_of_empty_primary(observed, policy, state, &starting) {
             Some((from, _)) if now < from => wakes.push(from),
@@ -132,7 +131,7 @@ impl Pass<'_> {
     }
 
     /// Writes the holds to the ledger too, where `guardian status` reads them. If that fails, the next reconciliation tries again.
-    async fn keep_holds(&self, holds: &[Held], now: Timestamp) {
+    async fn keep_holds(&self, holds: &[ReportedWait], now: Timestamp) {
         let ledgers = &self.context.ledgers;
         let is_kept = |state: Arc<State>| !State::clone(&state).keep_holds(holds, now);
         if ledgers.remembered(self.key).is_none_or(is_kept) {
@@ -158,13 +157,13 @@ impl Pass<'_> {
     /// Reports an error that only a person can fix as a hold.
     pub(super) fn explain(&self, error: &StoreError) {
         let reason = match error {
-            StoreError::Ledger(LedgerError::TooNew { .. }) => reason::Hold::LedgerTooNew,
-            StoreError::Ledger(LedgerError::Full { .. }) => reason::Hold::LedgerFull,
-            StoreError::Ledger(_) => reason::Hold::LedgerUnreadable,
-            StoreError::Api(error) if error.is_denied() => reason::Hold::Forbidden,
+            StoreError::Ledger(LedgerError::TooNew { .. }) => reason::WaitReason::LedgerTooNew,
+            StoreError::Ledger(LedgerError::Full { .. }) => reason::WaitReason::LedgerFull,
+            StoreError::Ledger(_) => reason::WaitReason::LedgerUnreadable,
+            StoreError::Api(error) if error.is_denied() => reason::WaitReason::Forbidden,
             StoreError::Api(_) => return,
         };
-        let held = Held { scenario: "", reason, why: errors::chain(error) };
+        let held = ReportedWait { scenario: "", reason, why: errors::chain(error) };
         self.context.recorder.held(self.key, self.observed, &[held]);
     }
 }

@@ -6,12 +6,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use guardian_cluster::errors;
 use guardian_cluster::ledger::read;
 use guardian_cluster::observed::claimants;
 use guardian_cluster::set_key::SetKey;
-use guardian_cluster::{ApiError, call, if_unchanged};
-use guardian_core::ledger::name_for;
+use guardian_cluster::{ApiError, call, errors, if_unchanged};
+use guardian_ledger::name_for;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim};
 use kube::api::{ListParams, ObjectMeta};
@@ -88,10 +87,10 @@ async fn prune(client: &Client, set: &SetKey) -> Result<bool, ApiError> {
     if state.open_exchange().is_some() {
         return Ok(false);
     }
-    let home = state.data.home.unwrap_or_default();
-    let is_home = |claim: &ObjectMeta| home.claims.values().any(|uid| claim.uid.as_ref() == Some(uid));
+    let remembered = state.data.remembered.unwrap_or_default();
+    let is_remembered = |claim: &ObjectMeta| remembered.claims.values().any(|uid| claim.uid.as_ref() == Some(uid));
     // A ledger that protects the namespace does so for all of its PVCs.
-    let is_needed_for = |claim: &ObjectMeta| state.protects_namespace || claimants(claim).contains(set) || is_home(claim);
+    let is_needed_for = |claim: &ObjectMeta| state.protects_namespace || claimants(claim).contains(set) || is_remembered(claim);
     if claims.items.iter().any(|claim| is_needed_for(&claim.metadata)) {
         return Ok(false);
     }

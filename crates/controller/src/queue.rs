@@ -66,7 +66,7 @@ fn name(set: SetKey, due: &mut Due, context: &Context) {
     }
     // One of the others may be the successor of a StatefulSet that is gone.
     if context.cluster.set(&set).is_none() && context.ledgers.exists(&set) && context.cluster.is_enabled(&set.namespace) {
-        let has_database = |other: &SetKey| context.cluster.set(other).is_some_and(|other| other.footprint().database.is_some());
+        let has_database = |other: &SetKey| context.cluster.set(other).is_some_and(|other| other.identity().database.is_some());
         for other in context.cluster.sets_of(&set.namespace).into_iter().filter(has_database) {
             due.name(other, Instant::now());
         }

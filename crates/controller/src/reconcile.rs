@@ -21,9 +21,9 @@ use guardian_cluster::guard::Guard;
 use guardian_cluster::ledger::StoredLedger;
 use guardian_cluster::observed::StatefulSet;
 use guardian_cluster::set_key::SetKey;
-use guardian_core::ledger::{MAX_RECORDS, Record};
-use guardian_core::lifecycle::{Held, Observed, decide, snapshot};
-use guardian_core::reason;
+use guardian_ledger::{MAX_RECORDS, Record, ReportedWait};
+use guardian_lifecycle::{Observed, decide, snapshot};
+use guardian_policy::reason;
 use tokio::time::Instant;
 
 use super::in_place::{self, Standing};
@@ -80,7 +80,7 @@ async fn pass(key: &SetKey, set: &StatefulSet, since: Instant, context: &Context
     context.collector.keep(key, guard.policy(), action::queries(&observed, guard.policy(), remembered.as_deref(), now));
     context.complete(key, guard.policy(), &mut observed);
 
-    let held = |(reason, why)| Held { scenario: "", reason, why };
+    let held = |(reason, why)| ReportedWait { scenario: "", reason, why };
     let (policy, edited) = match guard {
         Guard::Policy(policy, edited) => (Some(policy), edited.map(held)),
         Guard::NoPolicy => (None, None),
@@ -112,8 +112,8 @@ fn rest(key: &SetKey, set: &StatefulSet, context: &Context) {
     context.recorder.guards(key, &set.metadata, context.cluster.is_guarded(set));
     if context.cluster.is_enabled(&key.namespace) {
         // New pods may wait until the policy is approved.
-        let waits = matches!(context.cluster.guard(set), Guard::Held(reason::Hold::PolicyNotApproved, _));
-        let waits = waits.then_some(reason::Hold::PolicyNotApproved.as_str());
+        let waits = matches!(context.cluster.guard(set), Guard::Held(reason::WaitReason::PolicyNotApproved, _));
+        let waits = waits.then_some(reason::WaitReason::PolicyNotApproved.as_str());
         context.recorder.metrics.held(key, waits.into_iter(), std::iter::empty());
         // A successor often has no policy, and so no guarded pods.
         if let Some(state) = context.ledgers.remembered(key).filter(|state| state.data.succession.is_some()) {

@@ -7,9 +7,9 @@ use std::time::Duration;
 use guardian_cluster::clock::Clock;
 use guardian_cluster::mutex::Mutex;
 use guardian_cluster::set_key::SetKey;
-use guardian_core::ledger::{Record, Verdict};
-use guardian_core::lifecycle::{Held, Observed, RunEnd};
-use guardian_core::reason;
+use guardian_ledger::{Record, ReportedWait, Verdict};
+use guardian_lifecycle::{Observed, RunEnd};
+use guardian_policy::reason;
 use kube::api::ObjectMeta;
 
 use super::events::{EventContent, Events, Sent, hash, object, sent};
@@ -23,7 +23,7 @@ pub(super) struct Recorder {
     events: Events,
     pub(super) metrics: Metrics,
     /// The current holds that have been reported.
-    reported: Mutex<BTreeMap<SetKey, BTreeSet<(reason::Hold, String)>>>,
+    reported: Mutex<BTreeMap<SetKey, BTreeSet<(reason::WaitReason, String)>>>,
     /// The StatefulSets that have been reported as unguarded and still are.
     unguarded: Mutex<BTreeSet<SetKey>>,
 }
@@ -94,17 +94,17 @@ impl Recorder {
     }
 
     /// Reports what is due but waits: each hold once, and again if it ends and returns.
-    pub(super) fn held(&self, set: &SetKey, observed: &Observed, holds: &[Held]) {
+    pub(super) fn held(&self, set: &SetKey, observed: &Observed, holds: &[ReportedWait]) {
         let now: BTreeSet<_> = holds.iter().map(|held| (held.reason, held.subject().to_owned())).collect();
         let fresh: Vec<_> = {
             let mut reported = self.reported.lock();
             let before = if now.is_empty() { reported.remove(set) } else { reported.insert(set.clone(), now.clone()) };
             now.difference(&before.unwrap_or_default()).cloned().collect()
         };
-        let words = |(reason, _): &(reason::Hold, String)| reason.as_str();
+        let words = |(reason, _): &(reason::WaitReason, String)| reason.as_str();
         self.metrics.held(set, now.iter().map(words), fresh.iter().map(words));
         // `Braked` is reported once per namespace, not for each StatefulSet.
-        for (reason, subject) in fresh.into_iter().filter(|(reason, _)| *reason != reason::Hold::Braked) {
+        for (reason, subject) in fresh.into_iter().filter(|(reason, _)| *reason != reason::WaitReason::Braked) {
             let why =
                 holds.iter().find(|held| held.reason == reason && held.subject() == subject).map_or(&subject, |held| &held.why);
             tracing::warn!(namespace = set.namespace, set = set.name, reason = reason.as_str(), why, "held");
@@ -167,7 +167,7 @@ impl Recorder {
         let Some(set_uid) = set_uid else { return };
         let action = if warning { "hold" } else { "release" };
         let id = hash(&(set_uid, action, self.clock.now().as_second()));
-        let content = EventContent { warning, reason: reason::Hold::Braked.as_str(), action, note: &note, id };
+        let content = EventContent { warning, reason: reason::WaitReason::Braked.as_str(), action, note: &note, id };
         drop(self.send(namespace, name, set_uid, &content));
     }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use guardian_cluster::mutex::Mutex;
 use guardian_cluster::observed::StatefulSet;
-use guardian_core::policy::{ByNamespace, Policies, Policy};
+use guardian_policy::{ByNamespace, Policies, Policy};
 use jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt as _;
 

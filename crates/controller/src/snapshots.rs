@@ -7,14 +7,12 @@ use std::time::Duration;
 
 use group::Group;
 pub(super) use group::group_snapshots;
-use guardian_cluster::errors;
 use guardian_cluster::runner::{Exec, ExecError, Order, Snapshots};
-use guardian_cluster::snapshot::SnapshotFields;
-use guardian_cluster::snapshot::volume_snapshots;
-use guardian_cluster::{ApiError, call};
-use guardian_core::ledger::VolumeSnapshot;
-use guardian_core::lifecycle::snapshot::Taken;
+use guardian_cluster::snapshot::{SnapshotFields, volume_snapshots};
+use guardian_cluster::{ApiError, call, errors};
 use guardian_hook::protocol::{Outcome, Program, RunResult};
+use guardian_ledger::VolumeSnapshot;
+use guardian_lifecycle::snapshot::Taken;
 use guardian_objects::names;
 use jiff::Timestamp;
 use kube::api::{DynamicObject, PostParams};

@@ -1,5 +1,5 @@
 //! Tells starting pods what only the controller knows: whose data they have, whether there is a cluster, and who the others are. The `init` of a pod
-//! waits for it as long as its policy says (see [`start_wait`](guardian_core::policy::Hooks::start_wait)).
+//! waits for it as long as its policy says (see [`start_wait`](guardian_policy::Hooks::start_wait)).
 //!
 //! A pod of a cluster with a `position` hook starts only once it is told. While its cluster is up, that is at once; otherwise the core decides whose turn
 //! it is. One that must not start during a failover, or without its data, is told that first.
@@ -19,12 +19,11 @@ use guardian_cluster::mutex::Mutex;
 use guardian_cluster::observed::Starting;
 use guardian_cluster::runner::{Exec, ExecError, Queries};
 use guardian_cluster::set_key::SetKey;
-use guardian_core::ledger::State;
-use guardian_core::lifecycle::{EmptyPrimary, Held, MayStart, Observed, Pod, entry, facts, question, start_reason};
-use guardian_core::policy::{Policy, Program, START_WAIT};
-use guardian_core::reason;
 use guardian_hook::protocol::{Collect, Facts, MAX_ANSWER, Probe};
+use guardian_ledger::{ReportedWait, State};
+use guardian_lifecycle::{EmptyPrimary, MayStart, Observed, Pod, entry, facts, question, start_reason};
 use guardian_objects::names;
+use guardian_policy::{Policy, Program, START_WAIT, reason};
 use jiff::Timestamp;
 use tokio::time::{Instant, timeout};
 
@@ -230,10 +229,15 @@ fn queries(observed: &Observed, policy: Option<&Policy>, state: &State, ordinal:
 }
 
 /// A hold for each pod whose `init` has failed while it was unknown whose data it had. A person may know.
-pub(super) fn holds(observed: &Observed, policy: Option<&Policy>, state: &State, starting: &[(u32, Starting)]) -> Vec<Held> {
+pub(super) fn holds(
+    observed: &Observed,
+    policy: Option<&Policy>,
+    state: &State,
+    starting: &[(u32, Starting)],
+) -> Vec<ReportedWait> {
     let failed = starting.iter().filter(|(_, pod)| pod.has_failed);
     let asked = failed.filter_map(|(ordinal, _)| question(observed, policy, state, *ordinal));
-    asked.map(|why| Held { scenario: "init", reason: reason::Hold::UnknownHistory, why }).collect()
+    asked.map(|why| ReportedWait { scenario: "init", reason: reason::WaitReason::UnknownHistory, why }).collect()
 }
 
 /// The hold of a primary that waits because it has no data, and the time from which that is certain.
@@ -242,7 +246,7 @@ pub(super) fn hold_of_empty_primary(
     policy: Option<&Policy>,
     state: &State,
     starting: &[(u32, Starting)],
-) -> Option<(Timestamp, Held)> {
+) -> Option<(Timestamp, ReportedWait)> {
     starting.iter().find_map(|(ordinal, pod)| {
         let began = pod.waits_if_empty?;
         let primary = EmptyPrimary::of(observed, policy, state, *ordinal)?;

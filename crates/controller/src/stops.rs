@@ -1,5 +1,5 @@
 //! Tells pods why they are stopped: the controller sees the deletion, finds the reason, and passes it to the runner while the pod's preStop
-//! waits for it (see [`stop_wait`](guardian_core::policy::Hooks::stop_wait)), over a connection that is open for queries, or by an exec. If the
+//! waits for it (see [`stop_wait`](guardian_policy::Hooks::stop_wait)), over a connection that is open for queries, or by an exec. If the
 //! StatefulSet is on hold, or a failover stops the pod, the runner is told to skip the hook. Nothing else depends on this: without an answer, the pod continues
 //! with the reason `Unknown`.
 
@@ -9,16 +9,15 @@ use std::time::Duration;
 
 use futures::StreamExt as _;
 use futures::channel::mpsc;
-use guardian_cluster::call;
-use guardian_cluster::errors;
 use guardian_cluster::observed::{StatefulSet, Stopping};
 use guardian_cluster::runner::{Exec, Queries};
-use guardian_core::ledger::State;
-use guardian_core::lifecycle::Observed;
-use guardian_core::policy::Policy;
-use guardian_core::reason::Stop;
-use guardian_core::stop::classify;
+use guardian_cluster::{call, errors};
 use guardian_hook::protocol::{Collect, Facts};
+use guardian_ledger::State;
+use guardian_lifecycle::Observed;
+use guardian_lifecycle::stop::classify;
+use guardian_policy::Policy;
+use guardian_policy::reason::Stop;
 use kube::{Api, Client};
 use prometheus::IntCounterVec;
 use tokio::task::JoinSet;

@@ -6,10 +6,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use guardian_admission::succession::{self, Surroundings};
 use guardian_cluster::observed::StatefulSet;
 use guardian_cluster::set_key::SetKey;
-use guardian_core::ledger::State;
-use guardian_core::succession::{self, Surroundings};
+use guardian_ledger::State;
 
 use super::Context;
 use super::ledger::StoreError;
@@ -19,31 +19,33 @@ const LOOK_AGAIN: Duration = Duration::from_secs(15);
 
 /// Returns when to look again. It costs no request unless a ledger is unknown or has to change.
 pub(super) async fn notice(key: &SetKey, set: &StatefulSet, context: &Context) -> Result<Option<Duration>, StoreError> {
-    let (Context { cluster, ledgers, suspects, .. }, footprint) = (context, set.footprint());
-    if footprint.database.is_none() || set.metadata.deletion_timestamp.is_some() || !cluster.is_looked_after(set) {
+    let (Context { cluster, ledgers, suspects, .. }, identity) = (context, set.identity());
+    if identity.database.is_none() || set.metadata.deletion_timestamp.is_some() || !cluster.is_looked_after(set) {
         return Ok(None);
     }
     let names = ledgers.beside(key);
     let own = if set.is_guarded() || names.contains(&key.name) {
         // The pass says why it cannot be read.
-        let Ok(own) = ledgers.state(key, &footprint.uid).await else { return Ok(Some(LOOK_AGAIN)) };
+        let Ok(own) = ledgers.state(key, &identity.uid).await else { return Ok(Some(LOOK_AGAIN)) };
         own
     } else {
-        Arc::new(State::new(&footprint.uid))
+        Arc::new(State::new(&identity.uid))
     };
     let guard = cluster.guard(set);
     let is_cache = guard.policy().is_some_and(|policy| policy.cache);
-    let is_recreated = own.set_uid != footprint.uid;
+    let is_recreated = own.set_uid != identity.uid;
     let has_orphan = names.iter().any(|name| cluster.set(&key.named(name)).is_none());
     let now = context.clock.now();
     let mut earlier: Vec<Arc<State>> =
         names.iter().filter(|name| **name != key.name).filter_map(|name| ledgers.remembered(&key.named(name))).collect();
-    earlier.retain(|state| state.data.home.as_ref().is_some_and(|home| succession::may_replace(footprint, home, now)));
+    earlier.retain(|state| {
+        state.data.remembered.as_ref().is_some_and(|remembered| succession::may_replace(identity, remembered, now))
+    });
     let follows_deserted = earlier.iter().any(|state| state.data.topology.has_lost_its_services());
     let mut around = Surroundings::default();
     if !is_cache && (is_recreated || has_orphan || follows_deserted || own.data.succession.is_some()) {
         around = cluster.namespace_of(key);
-        let mut others = around.ledgers_for(footprint, names.iter().map(String::as_str));
+        let mut others = around.ledgers_for(identity, names.iter().map(String::as_str));
         others.retain(|name| *name != key.name);
         for name in others {
             match ledgers.state(&key.named(name), "").await {
@@ -58,10 +60,10 @@ pub(super) async fn notice(key: &SetKey, set: &StatefulSet, context: &Context) -
         let mut state = State::clone(before);
         around.ledgers.insert(key.name.clone(), Arc::clone(before));
         if !is_cache {
-            succession::notice(&key.namespace, footprint, &around, &mut state, now);
+            succession::notice(&key.namespace, identity, &around, &mut state, now);
         }
-        if set.is_guarded() && (set.has_ready_pod() || state.data.home.is_some()) {
-            succession::remember(footprint, |name| cluster.claim(key, name), &mut state, now);
+        if set.is_guarded() && (set.has_ready_pod() || state.data.remembered.is_some()) {
+            succession::remember(identity, |name| cluster.claim(key, name), &mut state, now);
         }
         state.data
     };
@@ -71,13 +73,14 @@ pub(super) async fn notice(key: &SetKey, set: &StatefulSet, context: &Context) -
     } else if let Some(rest) = suspects.wait(key) {
         return Ok(Some(rest));
     }
-    let may_be_deserted =
-        |state: &Arc<State>| state.data.home.as_ref().is_some_and(|home| !footprint.releases.is_disjoint(&home.releases));
+    let may_be_deserted = |state: &Arc<State>| {
+        state.data.remembered.as_ref().is_some_and(|remembered| !identity.releases.is_disjoint(&remembered.releases))
+    };
     let again = (data.loss.is_some() && data.succession.is_some() || earlier.iter().any(may_be_deserted)).then_some(LOOK_AGAIN);
     if data == own.data {
         return Ok(again);
     }
-    let mut stored = ledgers.load(key, &footprint.uid).await?;
+    let mut stored = ledgers.load(key, &identity.uid).await?;
     let data = changed(&Arc::new(stored.ledger.state.clone()));
     if data == stored.ledger.state.data {
         return Ok(again);

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use guardian_cluster::mutex::Mutex;
 use guardian_cluster::observed::Pod;
-use guardian_core::lifecycle::Toggles;
+use guardian_lifecycle::Toggles;
 use jiff::Timestamp;
 
 /// From this number of pods on, each new entry also removes those whose changes no longer count. With 100 bytes each, 0.1 MB remain.

@@ -3,11 +3,10 @@
 use std::time::Duration;
 
 use futures::{StreamExt as _, stream};
-use guardian_cluster::errors;
-use guardian_cluster::{ApiError, call};
-use guardian_core::lifecycle::{Observed, wrong_update_labels};
-use guardian_core::policy::Policy;
+use guardian_cluster::{ApiError, call, errors};
+use guardian_lifecycle::{Observed, wrong_update_labels};
 use guardian_objects::names;
+use guardian_policy::Policy;
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{Patch, PatchParams};
 use kube::{Api, Client};

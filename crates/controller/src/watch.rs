@@ -9,23 +9,21 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use futures::channel::mpsc;
-use futures::stream::BoxStream;
-use futures::{Stream, StreamExt as _, TryStreamExt as _, future, stream};
-use guardian_cluster::call;
+use futures::stream::{self, BoxStream};
+use futures::{Stream, StreamExt as _, TryStreamExt as _, future};
 use guardian_cluster::clock::Clock;
-use guardian_cluster::errors;
 use guardian_cluster::guard::Guard;
-use guardian_cluster::marks;
 use guardian_cluster::mutex::Mutex;
 use guardian_cluster::observed::{Budget, Claim, Namespace, Node, Pod, Service, StatefulSet, Stopping, StorageClass};
 use guardian_cluster::policies::{self, WatchedPolicies};
 use guardian_cluster::set_key::SetKey;
 use guardian_cluster::watch::{all, events, labelled, quiet, touched};
-use guardian_core::backup::announcement::{self, Announcement};
-use guardian_core::capacity::Storage;
-use guardian_core::lifecycle::{self, Departed, Observed};
-use guardian_core::policy::Policy;
+use guardian_cluster::{call, errors, marks};
+use guardian_ledger::announcement::{self, Announcement};
+use guardian_lifecycle::capacity::Storage;
+use guardian_lifecycle::{Departed, Observed};
 use guardian_objects::names;
+use guardian_policy::Policy;
 use jiff::Timestamp;
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -37,12 +35,11 @@ use kube::runtime::watcher::{self, Event};
 use kube::{Api, Client, Resource, ResourceExt as _};
 
 use super::departed::{DeletedPods, DeletedSets};
-use super::hand_over;
 use super::own_hooks::OwnFailures;
 use super::replaced::Replaced;
 use super::runs::Runs;
-use super::stops;
 use super::toggles::Readiness;
+use super::{hand_over, stops};
 
 /// The watched state of the cluster.
 pub(super) struct Cluster {
@@ -279,7 +276,7 @@ impl Cluster {
 
     /// The Services that select pods of a StatefulSet, and those that ask for the label `serving` and select none at all. `serves`: whether its pods have the
     /// label. If only the pods of another StatefulSet do, that one decides.
-    fn services(&self, set: &StatefulSet, serves: bool) -> Vec<lifecycle::Service> {
+    fn services(&self, set: &StatefulSet, serves: bool) -> Vec<guardian_lifecycle::Service> {
         let (services, sets) = (self.services.state(), self.sets.state());
         let beside = || sets.iter().filter(|other| other.metadata.namespace == set.metadata.namespace);
         let is_of_another = |service: &Service| {

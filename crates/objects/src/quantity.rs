@@ -119,6 +119,16 @@ pub fn counted<N: Copy + Display + PartialEq + From<bool>>(number: N, noun: &str
     format!("{number} {noun}{plural}")
 }
 
+/// A number of bytes for people, such as `1.2 GB`.
+#[must_use]
+pub fn in_units(bytes: u64) -> String {
+    let units = [(1_000_000_000_000, "TB"), (1_000_000_000, "GB"), (1_000_000, "MB"), (1_000, "kB")];
+    match units.into_iter().find(|(size, _)| bytes >= *size) {
+        Some((size, unit)) => format!("{}.{} {unit}", bytes / size, bytes % size / (size / 10)),
+        None => format!("{bytes} B"),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

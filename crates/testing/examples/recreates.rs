@@ -5,8 +5,8 @@ use std::error::Error;
 use std::process::ExitCode;
 use std::{env, io};
 
-use guardian_core::capacity::{LastWords, needs_reserve};
-use guardian_core::ledger::{PodUse, Reserve, VolumeUse};
+use guardian_ledger::{PodUse, Reserve, VolumeUse};
+use guardian_lifecycle::capacity::{LastWords, needs_reserve};
 use jiff::Timestamp;
 
 fn main() -> Result<ExitCode, Box<dyn Error>> {

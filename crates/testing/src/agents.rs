@@ -1,12 +1,11 @@
 //! The agents in pods: each runs the probes in its agenda at their intervals, until a test stops it.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
 use guardian_cluster::runner::{ExecError, OnAnswer};
-use guardian_hook::protocol::{Agenda, Collected, Working};
+use guardian_hook::protocol::{Collected, Working};
 use guardian_objects::names;
 use serde_json::{Value, json};
 use tokio::time::Instant;
@@ -16,46 +15,6 @@ use crate::runner::Runner;
 use crate::sim::Resource;
 use crate::stage::Stage;
 use crate::workload::{NAMESPACE, pod_key};
-
-/// The agendas of the agents, by pod name.
-#[derive(Default)]
-pub(crate) struct Agents {
-    by_pod: BTreeMap<String, Agent>,
-    deaf: bool,
-}
-
-struct Agent {
-    agenda: Agenda,
-    since: Instant,
-    /// Since when it has run no more probes.
-    stopped: Option<Instant>,
-    /// How often it got an agenda.
-    told: usize,
-}
-
-impl Agents {
-    /// Stores the agenda of a pod.
-    pub(crate) fn put(&mut self, pod: &str, content: &str) {
-        let agenda: Agenda = serde_json::from_str(content).expect("an agenda");
-        assert_eq!(agenda.fault(), None);
-        let told = self.by_pod.get(pod).map_or(0, |agent| agent.told) + 1;
-        let agenda = match self.by_pod.remove(pod) {
-            Some(agent) if self.deaf => agent.agenda,
-            _ => agenda,
-        };
-        self.by_pod.insert(pod.to_owned(), Agent { agenda, since: Instant::now(), stopped: None, told });
-    }
-}
-
-impl Agent {
-    /// The age of the latest answer.
-    fn age(&self, every: Duration) -> Duration {
-        let now = Instant::now();
-        let asks = self.stopped.unwrap_or(now).duration_since(self.since).as_nanos() / every.as_nanos().max(1);
-        let asked = self.since + every.saturating_mul(u32::try_from(asks).unwrap_or(u32::MAX));
-        now.duration_since(asked)
-    }
-}
 
 impl Runner {
     /// The agent of this pod still answers, but runs no more probes.

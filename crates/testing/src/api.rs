@@ -19,9 +19,9 @@ use serde_json::{Value, json};
 use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 
-use crate::exec::Scene;
 use crate::fault::Fault;
-use crate::resizes::resize;
+use crate::resize_request::resize;
+use crate::scene::Scene;
 use crate::sim::{EventKind, Key, Refused, Resource, World, has_labels};
 
 /// The server. Clones share the same state.

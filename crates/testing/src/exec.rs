@@ -1,7 +1,7 @@
 //! Execs over HTTP, for programs: the WebSocket protocol of `pods/exec` (`v5.channel.k8s.io`), with a scripted scene instead of the runner.
 
 use futures::{SinkExt as _, StreamExt as _};
-use guardian_hook::protocol::{Outcome, PROTOCOL, Request as RunRequest, RunResult, Streamed, Tail};
+use guardian_hook::protocol::{Outcome, PROTOCOL, Request as RunRequest, Tail};
 use http::header::{CONNECTION, SEC_WEBSOCKET_ACCEPT, SEC_WEBSOCKET_KEY, SEC_WEBSOCKET_PROTOCOL, UPGRADE};
 use http::{Request, Response, StatusCode};
 use http_body_util::{BodyExt as _, Empty};
@@ -16,33 +16,12 @@ use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 use tokio_tungstenite::tungstenite::protocol::Role;
 
 use crate::api::{Answer, Api};
+use crate::scene::{Curtain, Scene};
 
 /// The channels of the protocol.
 const STDIN: u8 = 0;
 const STDOUT: u8 = 1;
 const STATUS: u8 = 3;
-
-/// What the runner in a pod does for one request.
-#[derive(Clone, Debug)]
-pub struct Scene {
-    /// What it sends before it ends.
-    pub says: Vec<Streamed>,
-    /// How it ends.
-    pub curtain: Curtain,
-}
-
-/// How a scene ends.
-#[derive(Clone, Debug)]
-pub enum Curtain {
-    /// With an outcome that contains this standard output.
-    Outcome(RunResult, &'static str),
-    /// The container has no runner.
-    NoRunner,
-    /// The connection is lost.
-    Cut,
-    /// Only when the client disconnects.
-    Never,
-}
 
 /// The pod in which to exec, if the request is an exec.
 pub(crate) fn asked(request: &Request<Incoming>) -> Option<String> {

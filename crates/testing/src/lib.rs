@@ -9,6 +9,7 @@
     reason = "only tests use this: a test ends where it fails, and a JSON value indexed by a key it does not have is null"
 )]
 
+mod agendas;
 mod agents;
 mod api;
 mod copies;
@@ -20,9 +21,11 @@ mod kubelet;
 mod log;
 mod nodes;
 mod owner;
+mod resize_request;
 mod resizes;
 mod rights;
 mod runner;
+mod scene;
 mod serve;
 pub mod sim;
 mod snapshots;
@@ -33,9 +36,9 @@ mod traffic;
 mod workload;
 
 pub use api::{Api, Call};
-pub use exec::{Curtain, Scene};
 pub use fault::Fault;
 pub use runner::{Answer, Round, Runner};
+pub use scene::{Curtain, Scene};
 pub use serve::Served;
 pub use stage::{POLICY, Stage, play, seconds};
 pub use sweep::{ANY_FAULT, KILLED, Wrong, each_call, sweep};

@@ -1,9 +1,9 @@
 //! A user at the command line who claims a command in the ledger, starts it in its pod, and may disconnect before it ends.
 
 use guardian_cluster::runner::Order;
-use guardian_core::ledger::{Episode, Ledger, Run, Scope, Start};
-use guardian_core::lifecycle::command;
 use guardian_hook::protocol::{PROTOCOL, Program, Request};
+use guardian_ledger::{Episode, Ledger, Run, Scope, Start};
+use guardian_lifecycle::command;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 

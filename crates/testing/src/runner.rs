@@ -17,7 +17,7 @@ use guardian_objects::names;
 use kube::core::Status;
 use tokio::time::Instant;
 
-use crate::agents::Agents;
+use crate::agendas::Agents;
 use crate::api::{Api, Call, Process};
 use crate::copies::Copies;
 use crate::fault::Fault;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use guardian_core::policy::digest;
 use guardian_objects::names;
+use guardian_policy::digest;
 use serde_json::{Value, json};
 
 use crate::sim::{Key, Resource};

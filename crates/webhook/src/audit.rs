@@ -7,8 +7,8 @@ use std::io::Write;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use guardian_admission::{Decision, Edit, Reason, Review, Verb, Verdict};
 use guardian_cluster::registered::counter;
-use guardian_core::admission::{Decision, Edit, Reason, Review, Verb, Verdict};
 use jiff::Timestamp;
 use prometheus::{IntCounter, Registry};
 use serde::Serialize;

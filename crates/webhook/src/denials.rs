@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use guardian_admission::{Reason, Review, Verdict};
 use guardian_cluster::mutex::Mutex;
-use guardian_core::admission::{Reason, Review, Verdict};
 use tokio::time::Instant;
 
 /// How long a denial is repeated without the facts for it. After that, the pod goes: an API server that stays slow blocks no drain.

@@ -23,10 +23,10 @@ use std::time::{Duration, Instant};
 use audit::Audit;
 use denials::Denials;
 use futures::future::BoxFuture;
+use guardian_admission::{ClusterFacts, Decision, Reason, Review, Settings, Verb, Verdict};
 use guardian_cluster::registered::{counters, histograms};
-use guardian_core::admission::{self, ClusterFacts, Decision, Reason, Review, Settings, Verb, Verdict};
-use guardian_core::policy::Approval;
 use guardian_objects::names;
+use guardian_policy::Approval;
 use hyper::StatusCode;
 use hyper::body::Bytes;
 use jiff::Timestamp;
@@ -118,7 +118,7 @@ impl Webhook {
         let mut facts = Box::pin(self.store.facts_for(call.review, call.deadline)).await;
         let mut asked = Vec::new();
         if call.kind == Kind::Mutate
-            && let Some(question) = admission::foresee(call.review, &facts)
+            && let Some(question) = guardian_admission::foresee(call.review, &facts)
         {
             facts = Box::pin(self.store.ask(&question, call.review, &facts, call.deadline)).await.unwrap_or(facts);
             asked.push(question);
@@ -141,8 +141,8 @@ impl Webhook {
     async fn judge(&self, call: &Call<'_>, facts: &ClusterFacts) -> Verdict {
         let _turn = if call.large { Some(self.large.lock().await) } else { None };
         match call.kind {
-            Kind::Mutate => admission::judge(call.review, facts, &self.settings),
-            Kind::Validate => admission::validate(call.review, facts, call.now),
+            Kind::Mutate => guardian_admission::judge(call.review, facts, &self.settings),
+            Kind::Validate => guardian_admission::validate(call.review, facts, call.now),
         }
     }
 
@@ -159,7 +159,7 @@ impl Webhook {
         match Box::pin(self.store.begin(&wait, call.now, call.deadline)).await {
             Some(true) => verdict.changes.push(wait.change),
             Some(false) => {}
-            None => return admission::unrecorded(verdict),
+            None => return guardian_admission::unrecorded(verdict),
         }
         verdict
     }

@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::time::Duration;
 
-use guardian_core::ledger::Verdict;
 use guardian_e2e::{Namespace, Outcome, application, container_id, guardian, helm, installation, namespace, policy, uid};
+use guardian_ledger::Verdict;
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::{Value, json};
 

@@ -1,10 +1,10 @@
 //! A drain of the node with the primary of a real Redis. The node is cordoned meanwhile, which would hold up the pods of other tests.
 
-use guardian_core::ledger::Verdict;
 use guardian_e2e::ledger::attempts;
 use guardian_e2e::{
     Failure, Namespace, Outcome, container_id, eventually, example, guardian, installation, namespace, node, until,
 };
+use guardian_ledger::Verdict;
 use guardian_objects::names;
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;

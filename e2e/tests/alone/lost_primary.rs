@@ -1,9 +1,9 @@
 //! The node of a PostgreSQL primary is cut off from the network, while the server on it keeps running. The guardian cannot stop
 //! that server, so the policy has to prove that it acknowledges nothing any more.
 
-use guardian_core::ledger::Verdict;
 use guardian_e2e::drill::Drill;
 use guardian_e2e::{Failure, Kubectl, Namespace, Outcome, Violation, eventually, installation, node};
+use guardian_ledger::Verdict;
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
 use serde_json::{Value, json};

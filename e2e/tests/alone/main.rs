@@ -37,12 +37,12 @@ mod writes;
 use std::time::Duration;
 
 use futures::future::try_join_all;
-use guardian_core::ledger::Verdict;
 use guardian_e2e::ledger::attempts;
 use guardian_e2e::{
     Failure, Kubectl, Namespace, Outcome, Signal, application, container_id, eventually, guardian, installation, is_guarded,
     is_ready, namespace, policy, until, until_any, until_gone,
 };
+use guardian_ledger::Verdict;
 use jiff::Timestamp;
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::coordination::v1::Lease;

@@ -3,11 +3,11 @@
 use std::env;
 use std::path::Path;
 
-use guardian_core::ledger::Verdict;
 use guardian_e2e::ledger::attempts;
 use guardian_e2e::{
     Failure, Namespace, Outcome, application, container_id, eventually, guardian, namespace, node, policy, uid, until,
 };
+use guardian_ledger::Verdict;
 use guardian_objects::names;
 use k8s_openapi::api::core::v1::{Node, Pod};
 use kube::{Api, ResourceExt as _};

@@ -8,12 +8,12 @@ use std::time::Duration;
 
 use futures::future::try_join;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use guardian_core::ledger::{self, HISTORY_KEY, Ledger, Verdict};
 use guardian_e2e::ledger::attempts;
 use guardian_e2e::{
     Failure, Kubectl, Namespace, Outcome, application, container_id, eventually, guardian, guardian_at, installation, namespace,
     policy, restarts, uid, until,
 };
+use guardian_ledger::{HISTORY_KEY, Ledger, Verdict};
 use guardian_objects::names;
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Pod};
@@ -208,7 +208,7 @@ impl State {
         let (mut templates, mut histories) = (BTreeMap::new(), BTreeMap::new());
         for &set in sets {
             templates.insert(set.to_owned(), ns.kubectl.get("statefulset", set).await?["spec"]["template"].take());
-            let data = ns.api::<ConfigMap>().get(&ledger::name_for(set)).await?.data.unwrap_or_default();
+            let data = ns.api::<ConfigMap>().get(&guardian_ledger::name_for(set)).await?.data.unwrap_or_default();
             Ledger::read(&data).map_err(|error| Failure::Unexpected(error.to_string()))?;
             histories.insert(set.to_owned(), data[HISTORY_KEY].lines().map(str::to_owned).collect());
         }

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use guardian_core::ledger::Verdict;
 use guardian_e2e::{Outcome, Signal, eventually, expandable, guardian, namespace, policy};
+use guardian_ledger::Verdict;
 
 use crate::{ALONE, guardian_pods, policy_text};
 

@@ -1,7 +1,7 @@
 //! What the `fence` hook of an example proves: that a lost member cannot write. The tests of lost nodes show what follows from that.
 
-use guardian_core::policy::{self, Program};
 use guardian_e2e::{Failure, Outcome, example, namespace};
+use guardian_policy::Program;
 use k8s_openapi::api::core::v1::{ConfigMap, Pod};
 
 #[tokio::test]
@@ -13,7 +13,7 @@ async fn galera_says_that_a_member_can_write_and_that_nobody_else_can() -> Outco
         ns.kubectl.run(&["scale", "statefulset", "galera", "--replicas=2"]).await?.ok()?;
         ns.settled("galera").await?;
         let data = ns.api::<ConfigMap>().get("galera-policy").await?.data.unwrap_or_default();
-        let hook = policy::parse("galera-policy", &data).ok().and_then(|policy| policy.hooks.fence);
+        let hook = guardian_policy::parse("galera-policy", &data).ok().and_then(|policy| policy.hooks.fence);
         let Some(Program::Script { text: script, .. }) = hook.map(|hook| hook.program) else {
             return Err(Failure::Unexpected("the policy has no script for `fence`".to_owned()));
         };

@@ -3,9 +3,9 @@
 use std::path::Path;
 use std::time::Duration;
 
-use guardian_core::ledger::Verdict;
 use guardian_e2e::ledger::attempts;
 use guardian_e2e::{Failure, Namespace, Outcome, eventually, guardian, namespace, shell, shell_within, unwrapped};
+use guardian_ledger::Verdict;
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
 use serde_json::{Value, json};

@@ -1,8 +1,8 @@
 //! A PostgreSQL whose image lacks sed, grep and tar, and has a name that does not tell that.
 
-use guardian_core::ledger::SideName;
 use guardian_e2e::page::read;
 use guardian_e2e::{Namespace, Outcome, namespace};
+use guardian_ledger::SideName;
 use kube::ResourceExt as _;
 
 use crate::backups::bucket::with_bucket;

@@ -5,9 +5,10 @@ mod restarts;
 use std::path::Path;
 use std::time::Duration;
 
-use guardian_core::ledger::Verdict;
-use guardian_e2e::{Done, Namespace, Outcome, container_id, is_guarded, namespace, policy, shell_within, uid, until};
-use guardian_e2e::{Failure, eventually};
+use guardian_e2e::{
+    Done, Failure, Namespace, Outcome, container_id, eventually, is_guarded, namespace, policy, shell_within, uid, until,
+};
+use guardian_ledger::Verdict;
 use guardian_objects::names;
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;

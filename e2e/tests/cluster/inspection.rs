@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use guardian_core::ledger::Inspection;
 use guardian_e2e::{Done, Namespace, Outcome, guardian, namespace};
+use guardian_ledger::Inspection;
 
 use crate::data::{install, until_status};
 
@@ -29,7 +29,7 @@ async fn restart(ns: &Namespace) -> Outcome {
     let before = ns.ready("postgres-0").await?;
     ns.kubectl.run(&["delete", "pod", "postgres-0", "--wait=false"]).await?.ok()?;
     let after = ns.replaced(&before).await?;
-    let answered = guardian_core::ledger::Verdict::Succeeded;
+    let answered = guardian_ledger::Verdict::Succeeded;
     ns.until_answered("postgres", "postgres-0", &guardian_e2e::container_id(&after), answered).await.map(drop)
 }
 

@@ -1,11 +1,11 @@
 //! A policy makes a cluster of a real Redis, which then goes through typical incidents and is never bootstrapped twice.
 
-use guardian_core::ledger::{Ledger, Verdict};
 use guardian_e2e::ledger::attempts;
 use guardian_e2e::{
     Failure, Namespace, Outcome, container_id, eventually, example, guardian, installation, is_ready, manifest, namespace,
     policy, restarts, until, until_gone,
 };
+use guardian_ledger::{Ledger, Verdict};
 use guardian_objects::names;
 use k8s_openapi::api::core::v1::Pod;
 

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use guardian_core::ledger::Ledger;
 use guardian_e2e::{Failure, Namespace, Outcome, eventually, guardian, namespace, shell_within};
+use guardian_ledger::Ledger;
 use guardian_objects::names;
 use serde_json::{Value, json};
 
@@ -35,7 +35,7 @@ async fn with_known_home(ns: &Namespace) -> Outcome {
         ledger
             .state
             .data
-            .home
+            .remembered
             .as_ref()
             .filter(|home| !home.releases.is_empty())
             .map(drop)
@@ -67,7 +67,7 @@ async fn a_set_on_another_claim_is_refused_until_it_is_allowed_and_one_on_the_ol
         other["metadata"]["annotations"] = json!({(names::ALLOW_EMPTY_START): "postgres"});
         ns.kubectl.apply_objects(&[other]).await?;
         let ledger = ns.until_ledger("postgres", "the new volume is its home", |ledger| {
-            let home = ledger.state.data.home.as_ref().filter(|home| home.claims.contains_key("storage-postgres-0"));
+            let home = ledger.state.data.remembered.as_ref().filter(|home| home.claims.contains_key("storage-postgres-0"));
             home.map(drop).ok_or_else(|| format!("{:?}", ledger.state.data))
         });
         assert_eq!(ledger.await?.state.data.loss, None);

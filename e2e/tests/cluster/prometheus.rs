@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::time::{Duration, Instant};
 
-use guardian_core::ledger::{self, Ledger};
 use guardian_e2e::{Failure, Namespace, Outcome, Prometheus, application, eventually, monitoring, namespace, policy};
+use guardian_ledger::Ledger;
 use guardian_objects::names;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -120,8 +120,8 @@ async fn failed(ns: &Namespace, prometheus: &Prometheus) -> Outcome<Duration> {
 /// Notes a backup and a proven restore in the ledger, as their jobs do, and waits until Prometheus has both times.
 async fn backed_up(ns: &Namespace, prometheus: &Prometheus) -> Outcome {
     const STEPS: [(&str, i64); 2] = [("backup", 1_700_000_000), ("proof", 1_700_003_600)];
-    let (maps, name) = (ns.api::<ConfigMap>(), ledger::name_for("app"));
-    let unusable = |error: ledger::LedgerError| Failure::Unexpected(error.to_string());
+    let (maps, name) = (ns.api::<ConfigMap>(), guardian_ledger::name_for("app"));
+    let unusable = |error: guardian_ledger::LedgerError| Failure::Unexpected(error.to_string());
     eventually("the ledger is written without a conflict", async || {
         let mut map = maps.get(&name).await?;
         let data = map.data.get_or_insert_default();

@@ -1,10 +1,10 @@
 //! `readyAfter: join`: a restarted pod becomes ready only after its hook has run.
 
-use guardian_core::ledger::Verdict;
 use guardian_e2e::ledger::attempts;
 use guardian_e2e::{
     Failure, Namespace, Outcome, Signal, application, container_id, eventually, is_ready, namespace, policy, restarts, until,
 };
+use guardian_ledger::Verdict;
 use k8s_openapi::api::core::v1::{ContainerStatus, Pod};
 
 use crate::admission::policy_text;

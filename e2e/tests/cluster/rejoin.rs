@@ -1,8 +1,8 @@
 //! Rejoin hooks that fail, and the reason that a hook receives.
 
-use guardian_core::ledger::Verdict;
 use guardian_e2e::ledger::attempts;
 use guardian_e2e::{Outcome, application, container_id, is_ready, namespace, policy, until};
+use guardian_ledger::Verdict;
 use jiff::SignedDuration;
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::json;

@@ -1,8 +1,8 @@
 //! After all pods are lost, the member with the newest data starts the cluster.
 
-use guardian_core::ledger::Verdict;
 use guardian_e2e::ledger::attempts;
 use guardian_e2e::{Namespace, Outcome, application, guardian, installation, namespace, policy};
+use guardian_ledger::Verdict;
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{DeleteParams, ListParams};
 

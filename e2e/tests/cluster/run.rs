@@ -1,7 +1,7 @@
 //! Tasks and hooks that a user runs.
 
-use guardian_core::ledger::Verdict;
 use guardian_e2e::{Done, Failure, Namespace, Outcome, application, guardian, guardian_started, installation, namespace, policy};
+use guardian_ledger::Verdict;
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader};
 use tokio::process::Child;

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use guardian_core::ledger::ReserveState;
 use guardian_e2e::drill::{Drill, has_passed, rows};
 use guardian_e2e::page::{read, root, typed};
 use guardian_e2e::{
     Failure, Namespace, Outcome, eventually, expandable, guardian, namespace, policy, released_copy, restarts, shell_within,
     until,
 };
+use guardian_ledger::ReserveState;
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{Patch, PatchParams};
 use serde_json::json;

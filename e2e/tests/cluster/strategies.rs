@@ -1,7 +1,7 @@
 //! The update strategies of Kubernetes 1.37: `maxUnavailable` above 1, and `Recreate`.
 
-use guardian_core::ledger::{Record, Verdict};
 use guardian_e2e::{Namespace, Outcome, application, guardian, namespace, policy, shell_within, uid};
+use guardian_ledger::{Record, Verdict};
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
 use serde_json::{Value, json};

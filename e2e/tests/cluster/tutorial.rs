@@ -1,10 +1,10 @@
 //! The tutorial's Redis, exactly as in `examples/redis`.
 
-use guardian_core::ledger::Verdict;
 use guardian_e2e::ledger::attempts;
 use guardian_e2e::{
     Failure, Namespace, Outcome, container_id, eventually, example, installation, namespace, restarts, uid, until,
 };
+use guardian_ledger::Verdict;
 use guardian_objects::names;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use kube::ResourceExt as _;

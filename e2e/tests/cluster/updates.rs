@@ -1,7 +1,7 @@
 //! Guarded updates: the order of the pods, what `kubectl rollout` says meanwhile, and a template that does not work.
 
-use guardian_core::ledger::Verdict;
 use guardian_e2e::{Failure, Namespace, Outcome, application, eventually, guardian, namespace, policy, uid, until};
+use guardian_ledger::Verdict;
 use guardian_objects::names;
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;

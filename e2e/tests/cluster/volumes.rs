@@ -3,12 +3,12 @@
 use std::path::Path;
 use std::time::Duration;
 
-use guardian_core::ledger::{Replacement, name_for};
 use guardian_e2e::page::{read, root, typed};
 use guardian_e2e::{
     Done, Failure, Namespace, Outcome, application, eventually, expandable, guardian, namespace, policy, restarts, shell, uid,
     until_gone, unwrapped,
 };
+use guardian_ledger::{Replacement, name_for};
 use k8s_openapi::api::core::v1::PersistentVolume;
 use kube::Api;
 use serde_json::{Value, json};

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::io::{self, Write};
 
 use clap::ValueEnum as _;
-use guardian_core::backup::damage;
-use guardian_core::backup::inventory::in_units;
-use guardian_core::backup::postgres::{Archive, History};
-use guardian_core::backup::rights::Rights;
-use guardian_core::backup::stored::{self, Backup, Hosts, Snapshot};
-use guardian_core::ledger::{Fingerprint, Window};
+use guardian_backup::damage;
+use guardian_backup::postgres::{Archive, History};
+use guardian_backup::rights::Rights;
+use guardian_backup::stored::{self, Backup, Hosts, Snapshot};
+use guardian_ledger::{Fingerprint, Window};
+use guardian_objects::quantity::in_units;
 use serde_json::{Value, json};
 
 use crate::cli::flags::job::AsJob;
@@ -22,7 +22,6 @@ use crate::plumbing::cluster::Cluster;
 use crate::plumbing::connection::{Connection, runtime};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::printable;
-use guardian_core::known;
 
 /// List the backups of a StatefulSet, with their size, their origin, and whether they were proven
 ///
@@ -107,7 +106,7 @@ impl Stored {
         [
             printable(&self.name),
             self.backups.len().to_string(),
-            or_dash(newest.map(|backup| known::time(backup.data.time))),
+            or_dash(newest.map(|backup| guardian_status::time(backup.data.time))),
             or_dash(newest.map(Backup::state)),
             or_dash(self.archive.windows().pop().map(|(_, window)| window)),
         ]
@@ -167,7 +166,15 @@ fn write(out: &mut impl Write, backups: &[Backup], present: &str) -> io::Result<
         let installation = Fingerprint::short(installation) + if is_present(backup, present) { " (present)" } else { "" };
         let origin = [or_dash(backup.cluster.as_ref()), installation, or_dash(identity.as_ref())];
         let [cluster, installation, identity] = origin;
-        [backup.short_id(), known::time(*time), in_units(*bytes), cluster, installation, identity, backup.state().to_owned()]
+        [
+            backup.short_id(),
+            guardian_status::time(*time),
+            in_units(*bytes),
+            cluster,
+            installation,
+            identity,
+            backup.state().to_owned(),
+        ]
     };
     table::write(
         out,

@@ -1,6 +1,6 @@
 //! `guardian backup schedule`: prints the manifests of the CronJobs that make and prove backups.
 
-use guardian_core::backup::steps::{BACKUP, PROOF};
+use guardian_ledger::backup_steps::{BACKUP, PROOF};
 use guardian_objects::Object;
 
 use crate::cli::flags::schedule::ScheduleFlags;

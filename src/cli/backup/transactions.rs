@@ -1,10 +1,9 @@
 //! `guardian backup transactions`: the transactions in PostgreSQL's archived log that may have been an accident.
 
 use clap::ValueEnum as _;
-use guardian_core::backup::postgres;
-use guardian_core::backup::postgres::transactions::Transaction;
-use guardian_core::backup::rights::{Original, Rights};
-use guardian_core::policy;
+use guardian_backup::postgres;
+use guardian_backup::postgres::transactions::Transaction;
+use guardian_backup::rights::{Original, Rights};
 use jiff::Timestamp;
 use serde_json::json;
 
@@ -57,7 +56,7 @@ pub(in crate::cli) struct Args {
 }
 
 fn time(text: &str) -> Result<Timestamp, String> {
-    let ago = policy::duration(text).and_then(|ago| now().checked_sub(ago).ok());
+    let ago = guardian_policy::duration(text).and_then(|ago| now().checked_sub(ago).ok());
     ago.map_or_else(|| postgres::moment(text).map_err(|advice| format!("{advice}, or a duration such as 90m")), Ok)
 }
 

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::time::Duration;
 
-use guardian_core::drill::report::{Outcome, Report, Row};
-use guardian_core::drill::writes::{Client, Pause};
+use guardian_advice::drill::report::{Outcome, Report, Row};
+use guardian_advice::drill::writes::{Client, Pause};
 use serde_json::{Value, json};
 
 use crate::cli::output::records;

@@ -2,7 +2,7 @@
 
 use std::io::{self, Write as _};
 
-use guardian_core::{policy, yaml};
+use guardian_objects::yaml;
 use serde_json::json;
 
 use super::Args;
@@ -22,7 +22,8 @@ pub(super) fn print(args: &Args, connection: &Connection) -> Result<(), Failure>
     }
     if args.condensed {
         let named = maps.iter().filter_map(|map| map.metadata.name.as_ref().zip(map.data.as_ref()));
-        let texts: Vec<String> = named.map(|(name, data)| format!("Policy {name}\n\n{}", policy::condensed(data))).collect();
+        let texts: Vec<String> =
+            named.map(|(name, data)| format!("Policy {name}\n\n{}", guardian_policy::condensed(data))).collect();
         return Ok(io::stdout().lock().write_all(texts.join("\n").as_bytes())?);
     }
     let texts = maps.iter().map(|map| yaml::text(&json!(map))).collect::<Result<Vec<_>, _>>()?;

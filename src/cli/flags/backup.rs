@@ -3,9 +3,9 @@
 use std::num::NonZeroU64;
 use std::time::Duration;
 
-use guardian_core::backup::loss::SHRINK_LIMIT;
-use guardian_core::backup::retention::Keep;
-use guardian_core::backup::steps::{self, BACKUP, LOG, PROOF};
+use guardian_backup::loss::SHRINK_LIMIT;
+use guardian_backup::retention::Keep;
+use guardian_ledger::backup_steps::{self, BACKUP, LOG, PROOF};
 use guardian_objects::quantity;
 
 use crate::cli::flags::duration;
@@ -50,13 +50,13 @@ pub(in crate::cli) struct StepFlags {
     #[command(flatten)]
     bounds: Bounds,
     /// Record when backups are due, such as "0 3 * * * UTC", so that missing ones raise an alert
-    #[arg(long, value_name = "SCHEDULE", value_parser = steps::schedule)]
+    #[arg(long, value_name = "SCHEDULE", value_parser = backup_steps::schedule)]
     expect_backups: Option<String>,
     /// Record when proofs are due
-    #[arg(long, value_name = "SCHEDULE", value_parser = steps::schedule)]
+    #[arg(long, value_name = "SCHEDULE", value_parser = backup_steps::schedule)]
     expect_proofs: Option<String>,
     /// Record when the write-ahead log is due
-    #[arg(long, value_name = "SCHEDULE", value_parser = steps::schedule)]
+    #[arg(long, value_name = "SCHEDULE", value_parser = backup_steps::schedule)]
     expect_log: Option<String>,
 }
 

@@ -1,9 +1,9 @@
 //! The flags of the pods that run restic in the cluster.
 
-use guardian_core::backup::jobs::{self, Limits, Restic, Worker};
-use guardian_core::backup::rights::Rights;
-use guardian_core::policy::Resource;
+use guardian_backup::jobs::{self, Limits, Restic, Worker};
+use guardian_backup::rights::Rights;
 use guardian_objects::quantity;
+use guardian_policy::Resource;
 
 use super::network::NetworkFlags;
 use crate::cli::output::print_manifests;

@@ -4,9 +4,8 @@ pub(in crate::cli) mod moved;
 
 use std::time::Duration;
 
-use guardian_core::backup::jobs::{WEEKLY, daily_within};
-use guardian_core::backup::steps::{self, BACKUP};
-use guardian_core::policy;
+use guardian_backup::jobs::{WEEKLY, daily_within};
+use guardian_ledger::backup_steps::{self, BACKUP};
 
 use super::backup::{Bounds, ClusterName, ProofFlags, RateLimit};
 use super::job::{self, Pod, Secret};
@@ -25,8 +24,9 @@ const LOG_TIMEOUT: Duration = Duration::from_mins(15);
 const LOOK_FOR_BASE: &str = "*/10 * * * *";
 
 fn minutes(text: &str) -> Result<u64, String> {
-    let seconds =
-        policy::duration(text).map(|time| time.as_secs()).filter(|seconds| seconds % 60 == 0 && (60..=1800).contains(seconds));
+    let seconds = guardian_policy::duration(text)
+        .map(|time| time.as_secs())
+        .filter(|seconds| seconds % 60 == 0 && (60..=1800).contains(seconds));
     seconds.map(|seconds| seconds / 60).ok_or_else(|| "write whole minutes from 1m to 30m".to_owned())
 }
 
@@ -106,7 +106,7 @@ impl ScheduleFlags {
     fn expectations(&self, times: &[Option<String>; 2]) -> Result<Vec<String>, String> {
         let wanted = ["backups", "proofs"].into_iter().zip(times).filter_map(|(what, cron)| Some((what, cron.as_ref()?)));
         wanted
-            .map(|(what, cron)| Ok(format!("--expect-{what}={}", steps::schedule(&format!("{cron} {}", self.time_zone))?)))
+            .map(|(what, cron)| Ok(format!("--expect-{what}={}", backup_steps::schedule(&format!("{cron} {}", self.time_zone))?)))
             .collect()
     }
 
@@ -169,8 +169,8 @@ impl ScheduleFlags {
 #[cfg(test)]
 mod tests {
     use clap::{Args as _, FromArgMatches as _};
-    use guardian_core::backup::jobs::{Limits, Restic, Worker};
-    use guardian_core::backup::rescheduling;
+    use guardian_backup::jobs::{Limits, Restic, Worker};
+    use guardian_backup::rescheduling;
 
     use super::*;
 

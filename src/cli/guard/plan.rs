@@ -1,8 +1,8 @@
 //! Prints what `guardian guard` is going to do.
 
-use guardian_core::finding::NEEDS_REPLICA;
-use guardian_core::policy::Policy;
-use guardian_core::recognition::recognise;
+use guardian_policy::Policy;
+use guardian_policy::finding::NEEDS_REPLICA;
+use guardian_recognition::recognise;
 
 use super::protection;
 use crate::ops::guard::{self, Backups, Member, Plan};
@@ -89,7 +89,11 @@ fn show_restart(member: &Member) {
     if let Some(loss) = &member.outlook.loss {
         anstream::println!("    You have accepted that {loss}");
     }
-    let or_elected = if member.policy.may_move_primary(&member.set.object) { ", or until another pod is elected" } else { "" };
+    let or_elected = if guardian_recognition::may_move_primary(&member.policy, &member.set.object) {
+        ", or until another pod is elected"
+    } else {
+        ""
+    };
     for primary in member.primaries_left() {
         let took = member.last_starts.get(primary).map(|took| format!(" Its last start took {} s.", took.as_secs()));
         anstream::println!("    Writes pause while the primary {primary} restarts{or_elected}.{}", took.unwrap_or_default());

@@ -1,8 +1,8 @@
 //! The part of the plan that names what the guardian will do without being asked.
 
-use guardian_core::finding::RESERVE;
-use guardian_core::policy::Policy;
 use guardian_objects::quantity;
+use guardian_policy::Policy;
+use guardian_policy::finding::RESERVE;
 
 use crate::ops::guard::{self, Member};
 

@@ -1,6 +1,6 @@
 //! What `approve` and `enable` print about policies.
 
-use guardian_core::policy::Program;
+use guardian_policy::Program;
 
 use crate::plumbing::approve::{Approval, Stored};
 use crate::plumbing::failure::Failure;

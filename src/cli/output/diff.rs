@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-use guardian_core::yaml;
+use guardian_objects::yaml;
 use serde_json::{Value, json};
 
 /// Maximum length in bytes of a text that is shown completely: what fits on a line of a terminal next to its key.

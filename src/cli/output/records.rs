@@ -2,10 +2,10 @@
 
 use std::io::{self, Write};
 
-use guardian_core::ledger::Record;
+use guardian_ledger::Record;
+use guardian_status::time;
 
 use super::table::{self, or_dash};
-use guardian_core::known::time;
 
 pub(in crate::cli) const HEADINGS: [&str; 7] = ["TIME", "POD", "REASON", "HOOK", "ATTEMPT", "VERDICT", "MESSAGE"];
 

@@ -3,9 +3,9 @@
 pub(super) mod set_aside;
 
 use clap::builder::NonEmptyStringValueParser;
-use guardian_core::backup::jobs::{self, Worker};
-use guardian_core::backup::rights::Rights;
-use guardian_core::exclusion::Operation;
+use guardian_backup::jobs::{self, Worker};
+use guardian_backup::rights::Rights;
+use guardian_ledger::exclusion::Operation;
 
 use crate::cli::flags::job::AsRestoreJob;
 use crate::cli::flags::target::{self, Target, WithoutVolumes, new_name};

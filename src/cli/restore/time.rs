@@ -1,8 +1,8 @@
 //! `guardian restore time`: restores PostgreSQL to a moment.
 
-use guardian_core::backup::choice::LATEST;
-use guardian_core::backup::postgres;
-use guardian_core::backup::rights::{Original, Rights};
+use guardian_backup::choice::LATEST;
+use guardian_backup::postgres;
+use guardian_backup::rights::{Original, Rights};
 
 use crate::cli::flags::job::AsRestoreJob;
 use crate::cli::flags::target::{Target, new_name};

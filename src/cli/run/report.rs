@@ -3,8 +3,8 @@
 use std::io::{self, Write as _};
 
 use guardian_cluster::runner::Order;
-use guardian_core::lifecycle::in_words;
 use guardian_hook::protocol::{Program, RunResult};
+use guardian_lifecycle::in_words;
 use serde_json::{Value, json};
 
 use super::Args;

@@ -1,6 +1,6 @@
 //! The report of a scan as one web page. It has no script and loads nothing. maud escapes all names and messages.
 
-use guardian_core::scan::{Database, Report, Risk, word};
+use guardian_advice::scan::{Database, Report, Risk, word};
 use maud::{DOCTYPE, Html, html};
 
 use super::{description, facts, limits, others, summary};

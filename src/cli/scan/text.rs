@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 
 use anstyle::{AnsiColor, Style};
-use guardian_core::scan::{HIGH, MEDIUM, Report, Risk, word};
+use guardian_advice::scan::{HIGH, MEDIUM, Report, Risk, word};
 
 use super::{description, facts, limits, others, summary};
 use crate::cli::output::paragraph::wrapped;

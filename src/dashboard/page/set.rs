@@ -1,8 +1,9 @@
 //! The page of a StatefulSet.
 
-use guardian_core::guard_status::{Change, GuardStatus};
-use guardian_core::ledger::{Episode, GivenUp, Record, State};
-use guardian_core::problem::Entry;
+use guardian_admission::guard_status::{Change, GuardStatus};
+use guardian_ledger::{Episode, GivenUp, Record, State};
+use guardian_status::problem::Entry;
+use guardian_status::{Member, Operation, Run, SetSummary, Task};
 use jiff::Timestamp;
 use maud::{Html, html};
 use serde_json::Value;
@@ -11,7 +12,6 @@ use super::start;
 use super::table::{Cell, cell, classed, name, section, table};
 use super::words::{self, Tone};
 use crate::dashboard::view::Message;
-use guardian_core::known::{self, Member, Operation, Run, SetSummary, Task};
 
 /// The fragments after the head and the notices, in order.
 pub(super) const PARTS: [&str; 8] = ["doing", "pods", "snapshot", "tasks", "timeline", "plots", "told", "history"];
@@ -185,7 +185,7 @@ fn pod_row(member: &Member<'_>) -> [Cell; 7] {
 /// The latest snapshot of its volumes, if there is one.
 pub(super) fn snapshot(set: &SetSummary) -> Html {
     let Some(snapshot) = set.snapshot() else { return html! {} };
-    let [volumes, frozen, problems] = known::of_snapshot(snapshot);
+    let [volumes, frozen, problems] = guardian_status::of_snapshot(snapshot);
     let row = [
         name(&snapshot.name),
         cell(html! { div { (words::age(snapshot.asked)) } div.sub { (snapshot.why) } }),

@@ -3,10 +3,10 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use guardian_core::known::{self, Phase, SetSummary};
-use guardian_core::ledger::Episode;
-use guardian_core::problem::{Entry, Problem};
+use guardian_ledger::Episode;
 use guardian_objects::quantity::counted;
+use guardian_status::problem::{Entry, Problem};
+use guardian_status::{Phase, SetSummary};
 use jiff::Timestamp;
 use maud::{Html, html};
 
@@ -184,7 +184,7 @@ fn last_failure(set: &SetSummary) -> Html {
             None => span.muted { "-" },
             Some(last) => {
                 div.what { (last.pod) " " b { (last.reason) } }
-                div.sub { (words::age(last.at)) @if let Some(outcome) = known::outcome(last) { ", " (outcome) } }
+                div.sub { (words::age(last.at)) @if let Some(outcome) = guardian_status::outcome(last) { ", " (outcome) } }
             }
         }
     }

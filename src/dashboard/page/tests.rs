@@ -3,8 +3,9 @@ mod same_problems;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use guardian_core::ledger::Verdict;
+use guardian_ledger::Verdict;
 use guardian_objects::StatefulSet;
+use guardian_status::{Namespace, PodSummary, Policies, SetSummary, StoredLedger};
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::{Value, json};
 
@@ -12,7 +13,6 @@ use super::*;
 use crate::dashboard::exposition::Family;
 use crate::dashboard::samples::{Plot, Scrape};
 use crate::dashboard::view::Message;
-use guardian_core::known::{self, Namespace, PodSummary, Policies, SetSummary, StoredLedger};
 
 const BASE: &str = "/secret/";
 const HOSTILE: &str = "<script>alert('1')</script> & \"quoted\" \r\0 </title></style>";
@@ -57,7 +57,7 @@ fn set(name: &str, ledger: Option<Arc<Result<StoredLedger, String>>>) -> SetSumm
         "spec": {"replicas": 2, "template": {"metadata": {}, "spec": {"containers": [{"name": "c", "image": "c"}]}}},
         "status": {"readyReplicas": 1},
     }));
-    let guard = known::guard(&object, &namespace, &policies, None);
+    let guard = guardian_status::guard(&object, &namespace, &policies, None);
     let pods = BTreeMap::from([("s".to_owned(), vec![pod("db-0", true, Some("primary")), pod("db-1", false, None)])]);
     SetSummary::of(&namespace, &object, guard, &policies, &pods, ledger)
 }

@@ -3,12 +3,12 @@
 
 use std::collections::BTreeSet;
 
-use guardian_core::ledger::{Episode, Record, Verdict};
+use guardian_ledger::{Episode, Record, Verdict};
+use guardian_status::{SetSummary, StoredLedger};
 use jiff::{SignedDuration, Timestamp};
 use maud::{Html, html};
 
 use super::{table, words};
-use guardian_core::known::{SetSummary, StoredLedger};
 
 /// The possible periods, as text and in minutes.
 const SPANS: [(&str, i64); 6] =

@@ -1,12 +1,11 @@
 //! The smallest elements: times, marks and badges. Each mark has its own shape, so that it can be recognised without colours.
 
-use guardian_core::guard_status::State;
-use guardian_core::ledger::Verdict;
-use guardian_core::problem::{Entry, Severity};
+use guardian_admission::guard_status::State;
+use guardian_ledger::Verdict;
+use guardian_status::problem::{Entry, Severity};
+use guardian_status::{Phase, PodSummary, SetSummary};
 use jiff::Timestamp;
 use maud::{Html, html};
-
-use guardian_core::known::{self, Phase, PodSummary, SetSummary};
 
 /// How good or bad something is, least important first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -133,12 +132,12 @@ pub(super) fn revision(revision: &str) -> Html {
 
 /// A time that the script shows as an age.
 pub(super) fn age(at: Timestamp) -> Html {
-    html! { time.age datetime=(known::time(at)) { (text(at)) } }
+    html! { time.age datetime=(guardian_status::time(at)) { (text(at)) } }
 }
 
 /// A time.
 pub(super) fn time(at: Timestamp) -> Html {
-    html! { time datetime=(known::time(at)) { (text(at)) } }
+    html! { time datetime=(guardian_status::time(at)) { (text(at)) } }
 }
 
 pub(super) fn text(at: Timestamp) -> String {

@@ -1,6 +1,6 @@
 //! A line of the audit trail, and the filter for them.
 
-use guardian_core::admission::Edit;
+use guardian_admission::Edit;
 use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::Value;

@@ -1,19 +1,18 @@
 //! One attempt at a backup: examines a pod, streams its dump into restic, and checks the dump before restic may keep it.
 
-use guardian_core::backup::contents::{Contents, Scanner};
-use guardian_core::backup::inventory::Inventory;
-use guardian_core::backup::stored::{self, DUMP_FILE};
-use guardian_core::dump_source::Choice;
-use guardian_core::lifecycle::command::Command;
+use guardian_backup::contents::{Contents, Scanner};
+use guardian_backup::dump_source::Choice;
+use guardian_backup::inventory::Inventory;
+use guardian_backup::stored::{self, DUMP_FILE};
+use guardian_lifecycle::command::Command;
 use guardian_objects::names;
 use tokio_util::io::InspectWriter;
 
-use super::dump;
 use super::no_dump::NoDump;
 use super::restic::Restic;
 use super::source::{self, Accepted, Examined};
 use super::step::unless_stopped;
-use super::{fingerprint, task};
+use super::{dump, fingerprint, task};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::printable;
 use crate::plumbing::runner::Runner;

@@ -1,18 +1,17 @@
 //! The copy in which a user opens a dump. It is made like that of a proof, so it works with any policy that has the task `load`.
 
-use guardian_core::backup::LOAD;
-use guardian_core::backup::loading::REPLACE_VARIABLE;
-use guardian_core::copy::{self, Destination, Plan, Purpose};
-use guardian_core::guard_status;
+use guardian_admission::guard_status;
+use guardian_backup::copy::{self, Destination, Plan, Purpose};
+use guardian_ledger::loading::REPLACE_VARIABLE;
+use guardian_policy::tasks::LOAD;
 
 use super::restore::{Request, Scope};
 use super::task;
-use crate::plumbing;
 use crate::plumbing::failure::Failure;
-use crate::plumbing::isolation;
 use crate::plumbing::runner::Runner;
 use crate::plumbing::sandbox::{Sandbox, Usage};
 use crate::plumbing::set::Set;
+use crate::plumbing::{self, isolation};
 
 /// The restore into a copy. Where `load` can, it replaces the rows that init scripts have written there.
 pub(crate) fn request(original: &Runner, asked: Request) -> Result<Request, Failure> {

@@ -2,26 +2,25 @@
 
 use std::time::Duration;
 
-use guardian_core::backup::inventory::Inventory;
-use guardian_core::backup::loading::REPLACE_VARIABLE;
-use guardian_core::backup::loss::LACKS_ROWS;
-use guardian_core::backup::postgres::require_postgres;
-use guardian_core::backup::steps::{BACKUP, PROOF};
-use guardian_core::backup::stored::{Backup, Hosts, Note};
-use guardian_core::backup::{DUMP, INVENTORY, stall};
-use guardian_core::dump_source::{AS_IT_IS_VARIABLE, Choice};
-use guardian_core::exclusion::Operation;
-use guardian_core::ledger::State;
-use guardian_core::lifecycle::command::{self, Command, Refused};
-use guardian_core::policy::Policy;
+use guardian_backup::dump_source::{AS_IT_IS_VARIABLE, Choice};
+use guardian_backup::inventory::Inventory;
+use guardian_backup::loss::{self, LACKS_ROWS, compare_with_repository};
+use guardian_backup::postgres::require_postgres;
+use guardian_backup::stall::{self, has_blocked_too_often, note_blocking};
+use guardian_backup::stored::{Backup, Hosts, Note};
+use guardian_ledger::State;
+use guardian_ledger::backup_steps::{BACKUP, PROOF};
+use guardian_ledger::exclusion::Operation;
+use guardian_ledger::loading::REPLACE_VARIABLE;
+use guardian_lifecycle::command::{self, Command, Refused};
+use guardian_policy::Policy;
+use guardian_policy::tasks::{DUMP, INVENTORY};
 
 use super::attempt::Maker;
-use super::damage;
-use super::dump;
 use super::no_dump::NoDump;
 use super::restic::Restic;
 use super::step::{Settings, unless_stopped};
-use super::{maintain, source, task};
+use super::{damage, dump, maintain, source, task};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::now;
 use crate::plumbing::runner::{Runner, refused};
@@ -49,7 +48,7 @@ pub(crate) async fn create(set: &Set, settings: &Settings, cluster: Option<&str>
     }
     let is_by_schedule = !settings.schedules.is_empty();
     // This is not recorded, so that `status` goes on quoting the statement that has waited.
-    if is_by_schedule && before.has_blocked_too_often(now()) {
+    if is_by_schedule && has_blocked_too_often(&before, now()) {
         return Err(
             "two dumps were ended for blocking the application, so the backup waits for its next schedule. A Job that you \
                     start ten minutes after the last of them runs again"
@@ -125,11 +124,11 @@ async fn review(
         _ => None,
     };
     let noted = set.note(|ledger| {
-        ledger.state.content.review(all, set.uid(), settings.shrink_limit);
+        loss::review(&mut ledger.state.content, all, set.uid(), settings.shrink_limit);
         if let Some(omissions) = omissions {
             ledger.state.content.note_omissions(omissions, &runner.policy.accepted_omissions);
         }
-        compared.iter().for_each(|(identity, archive)| ledger.state.compare_with_repository(identity, &earlier, archive));
+        compared.iter().for_each(|(identity, archive)| compare_with_repository(&mut ledger.state, identity, &earlier, archive));
     });
     Ok(noted.await?.state)
 }
@@ -191,7 +190,7 @@ impl Maker<'_> {
         if !self.is_by_schedule {
             return 0;
         }
-        let noted = self.runner.set.change_ledger(|ledger| Ok(ledger.state.note_blocking(now()))).await;
+        let noted = self.runner.set.change_ledger(|ledger| Ok(note_blocking(&mut ledger.state, now()))).await;
         noted.map_or(0, |(_, count)| count)
     }
 

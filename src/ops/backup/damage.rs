@@ -1,7 +1,7 @@
 //! Which failures come from a damaged repository. The ledger has to learn of those, so a failure keeps that cause when it is quoted.
 
-use guardian_core::ledger::State;
-use guardian_core::stored_sentences::backups::names_damage;
+use guardian_ledger::State;
+use guardian_ledger::stored_sentences::backups::names_damage;
 use jiff::Timestamp;
 
 use super::restic;
@@ -47,7 +47,7 @@ pub(super) fn note(state: &mut State, ended: &Result<String, Failure>, at: Times
 
 #[cfg(test)]
 mod tests {
-    use guardian_core::backup::damage::ADVICE;
+    use guardian_backup::damage::ADVICE;
 
     use super::*;
 

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use guardian_cluster::runner::Order;
-use guardian_core::policy::Policy;
 use guardian_hook::protocol::Program;
 use guardian_objects::names;
+use guardian_policy::Policy;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, DuplexStream};
 use tokio::time::timeout;
 

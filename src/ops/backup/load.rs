@@ -2,20 +2,20 @@
 
 use std::time::Duration;
 
+use guardian_backup::exchange::crash_loop::crash_loop;
+use guardian_backup::inventory::Inventory;
+use guardian_backup::stored::Backup;
 use guardian_cluster::mutex::Mutex;
 use guardian_cluster::runner::Order;
-use guardian_core::backup::inventory::{Inventory, in_units};
-use guardian_core::backup::loading::{BEGUN, DATABASE_VARIABLE, LoadEnd, REPLACE_VARIABLE};
-use guardian_core::backup::stored::Backup;
-use guardian_core::backup::{INVENTORY, LOAD, VERIFY};
-use guardian_core::exchange::crash_loop::crash_loop;
-use guardian_core::exclusion::Operation;
-use guardian_core::ledger::{Load, State};
-use guardian_core::lifecycle::command::Command;
-use guardian_core::policy::Policy;
-use guardian_core::policy::Program;
 use guardian_hook::protocol::{Outcome, RunResult};
+use guardian_ledger::exclusion::Operation;
+use guardian_ledger::loading::{BEGUN, DATABASE_VARIABLE, LoadEnd, REPLACE_VARIABLE};
+use guardian_ledger::{Load, State};
+use guardian_lifecycle::command::Command;
 use guardian_objects::names;
+use guardian_objects::quantity::in_units;
+use guardian_policy::tasks::{INVENTORY, LOAD, VERIFY};
+use guardian_policy::{Policy, Program};
 
 use super::restic::{Download, Restic};
 use super::step::unless_stopped;

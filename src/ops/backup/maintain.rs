@@ -1,8 +1,9 @@
 //! Checks the repository, and deletes expired backups. Each is a step of its own in the ledger, so that its failure is reported.
 
-use guardian_core::backup::retention::{self, Keep};
-use guardian_core::backup::steps::{CHECK, RETENTION};
-use guardian_core::backup::stored::{Backup, Hosts};
+use guardian_backup::loss::review;
+use guardian_backup::retention::{self, Keep};
+use guardian_backup::stored::{Backup, Hosts};
+use guardian_ledger::backup_steps::{CHECK, RETENTION};
 use guardian_objects::quantity::counted;
 
 use super::restic::Restic;
@@ -38,7 +39,7 @@ pub(super) async fn delete_expired(set: &Set, settings: &Settings, proven: &Back
         let (restic, hosts) = (Restic::new(stop), Hosts::of(&set.full_name()));
         // A backup of lost data may have been stored during the proof.
         let backups = restic.list(&hosts).await?;
-        let ledger = set.note(|ledger| ledger.state.content.review(&backups, set.uid(), settings.shrink_limit)).await?;
+        let ledger = set.note(|ledger| review(&mut ledger.state.content, &backups, set.uid(), settings.shrink_limit)).await?;
         let expired = retention::expired(&backups, proven, keep, &ledger.state);
         if !expired.is_empty() {
             restic.delete(&hosts, &expired).await?;

@@ -1,4 +1,4 @@
-//! Point-in-time recovery for PostgreSQL. `guardian_core::backup::postgres` decides, and the scripts are in `engines/postgres/archive`.
+//! Point-in-time recovery for PostgreSQL. `guardian_backup::postgres` decides, and the scripts are in `engines/postgres/archive`.
 //!
 //! | module | what |
 //! |---|---|

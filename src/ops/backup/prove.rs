@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use guardian_core::backup::retention::Keep;
-use guardian_core::backup::steps::{self, BACKUP, PROOF, REPLAY};
-use guardian_core::backup::stored::{self, Backup, Hosts, Note};
-use guardian_core::backup::{LOAD, VERIFY};
-use guardian_core::copy::{Destination, OTHER_CLASS_FOR_PROOFS, Plan, Purpose, Request, Snapshot};
-use guardian_core::policy::Policy;
+use guardian_backup::copy::{Destination, OTHER_CLASS_FOR_PROOFS, Plan, Purpose, Request, Snapshot};
+use guardian_backup::loss::review;
+use guardian_backup::retention::Keep;
+use guardian_backup::stored::{self, Backup, Hosts, Note};
+use guardian_ledger::backup_steps::{self, BACKUP, PROOF, REPLAY};
 use guardian_objects::names;
+use guardian_policy::Policy;
+use guardian_policy::tasks::{LOAD, VERIFY};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Container;
 use kube::ResourceExt as _;
@@ -21,12 +22,10 @@ use super::restic::Restic;
 use super::site::ProofSite;
 use super::step::{Settings, unless_stopped};
 use super::{damage, maintain, postgres, task};
-use crate::plumbing::copy;
 use crate::plumbing::failure::Failure;
-use crate::plumbing::isolation;
-use crate::plumbing::now;
 use crate::plumbing::runner::Runner;
 use crate::plumbing::set::Set;
+use crate::plumbing::{copy, isolation, now};
 
 /// What is proven, and where.
 #[derive(Clone, Debug)]
@@ -145,11 +144,11 @@ impl Proof {
         let backups = restic.list(&hosts).await?;
         let backup = stored::newest(&backups, set.uid());
         let backup = backup.ok_or_else(|| format!("no backup of {} has been stored since it was installed", set.full_name()))?;
-        let state = set.note(|ledger| ledger.state.content.review(&backups, set.uid(), settings.shrink_limit)).await?.state;
+        let state = set.note(|ledger| review(&mut ledger.state.content, &backups, set.uid(), settings.shrink_limit)).await?.state;
         if let Some(advice) = state.advice_for_suspicion(&set.namespace, set.name()) {
             return Err(advice.into());
         }
-        steps::check_age(&backup.to_string(), backup.data.time, self.max_age, state.backups.get(BACKUP), now())?;
+        backup_steps::check_age(&backup.to_string(), backup.data.time, self.max_age, state.backups.get(BACKUP), now())?;
         let inventory = restic.inventory(backup).await?;
         super::soundness::require_sound(restic, policy, backup, &inventory, &Scope::default()).await?;
         let copy = unless_stopped(&restic.stop, self.install(policy, site, &Snapshot::default(), settings)).await?;
@@ -172,7 +171,7 @@ impl Proof {
         let (time, from) = newest_snapshot(set).await?;
         let schedules = policy.tasks.iter().filter(|(_, task)| task.snapshot).filter_map(|(name, _)| state.ticks.get(name));
         let snapshot = format!("snapshot {from}");
-        steps::check_age(&snapshot, time, self.max_age, schedules, now())?;
+        backup_steps::check_age(&snapshot, time, self.max_age, schedules, now())?;
         let summary = load::verify(&self.install(policy, site, &copy::snapshot(set, &from).await?, settings).await?).await;
         Ok(format!("{snapshot} restores: {}", summary.map_err(|error| failed_in_copy(&snapshot, site, &error))?))
     }

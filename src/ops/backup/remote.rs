@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use futures::{AsyncBufReadExt as _, StreamExt as _};
-use guardian_core::backup::jobs::{self, RESTIC, Worker};
-use guardian_core::backup::rights::{Original, Rights};
-use guardian_core::network;
+use guardian_backup::jobs::{self, RESTIC, Worker};
+use guardian_backup::network;
+use guardian_backup::rights::{Original, Rights};
 use guardian_objects::{ContainerStatus, LimitRange, NetworkPolicy, Object, Pod, Refusal, Texts, metadata};
 use k8s_openapi::api::batch::v1::{CronJob, Job, JobSpec};
 use k8s_openapi::api::core::v1::{self, PodSpec};

@@ -14,11 +14,11 @@ use std::cell::Cell;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use guardian_core::backup::damage::{self, Finding};
-use guardian_core::backup::inventory::Inventory;
-use guardian_core::backup::postgres::{self, Archive};
-use guardian_core::backup::repository::Omission;
-use guardian_core::backup::stored::{self, Backup, DUMP_FILE, Hosts, NOTE_FILE, Note, Snapshot};
+use guardian_backup::damage::{self, Finding};
+use guardian_backup::inventory::Inventory;
+use guardian_backup::postgres::{self, Archive};
+use guardian_backup::repository::Omission;
+use guardian_backup::stored::{self, Backup, DUMP_FILE, Hosts, NOTE_FILE, Note, Snapshot};
 use process::{Problem, ResticError};
 use relay::Relay;
 use serde_json::Value;

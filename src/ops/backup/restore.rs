@@ -3,14 +3,12 @@
 use std::cell::Cell;
 use std::time::Duration;
 
-use guardian_core::backup::INVENTORY;
-use guardian_core::backup::choice::{self, Wanted};
-use guardian_core::backup::inventory::Inventory;
-use guardian_core::backup::stored::{Backup, Hosts};
-use guardian_core::exchange::crash_loop::advice_to_set_aside;
-use guardian_core::ledger::{Fingerprint, Verdict};
-use guardian_core::policy::Policy;
-use guardian_core::reason;
+use guardian_backup::choice::{self, Wanted};
+use guardian_backup::inventory::Inventory;
+use guardian_backup::stored::{Backup, Hosts};
+use guardian_ledger::{Fingerprint, Verdict, advice_to_set_aside};
+use guardian_policy::tasks::INVENTORY;
+use guardian_policy::{Policy, reason};
 use tokio::io::{self, AsyncRead};
 
 pub(crate) use super::load::Scope;

@@ -2,15 +2,16 @@
 
 use std::time::Duration;
 
-use guardian_core::backup::announcement::{self, Announcement};
-use guardian_core::backup::jobs::{Limits, Restic, Worker};
-use guardian_core::backup::rights::{ProofCopy, Rights};
-use guardian_core::backup::steps::{self, BACKUP, LOG, PROOF};
-use guardian_core::backup::{DUMP, rescheduling};
-use guardian_core::copy::earlier_proofs::Proven;
-use guardian_core::copy::{Snapshot, secrets};
-use guardian_core::policy::Policy;
+use guardian_backup::copy::earlier_proofs::Proven;
+use guardian_backup::copy::{Snapshot, secrets};
+use guardian_backup::jobs::{Limits, Restic, Worker};
+use guardian_backup::rescheduling;
+use guardian_backup::rights::{ProofCopy, Rights};
+use guardian_ledger::announcement::{self, Announcement};
+use guardian_ledger::backup_steps::{self, BACKUP, LOG, PROOF};
 use guardian_objects::{CronJob, Object, entries, metadata, names};
+use guardian_policy::Policy;
+use guardian_policy::tasks::DUMP;
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
 use kube::{Api, ResourceExt as _};
 use serde_json::json;
@@ -94,7 +95,7 @@ impl Schedule {
     /// What would fail every backup or proof is refused here already.
     pub(crate) async fn manifests(&self, set: &Set, policy: &Policy) -> Result<Vec<Object>, Failure> {
         let mut all = Vec::from_iter(self.worker("jobs", Vec::new()).network_policy().map(Object::from));
-        let mut announcement = Announcement { generation: steps::generation(), ..Announcement::default() };
+        let mut announcement = Announcement { generation: backup_steps::generation(), ..Announcement::default() };
         let mut add = |name: &str, step: Option<&str>, entry: &Entry, rights: Rights, retries| {
             let worker = Worker { switches: entry.switches, ..self.worker(name, entry.arguments.clone()) };
             announcement.schedules.extend(step.map(|step| (step.to_owned(), format!("{} {}", entry.cron, self.time_zone))));

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use guardian_core::backup::jobs;
-use guardian_core::backup::rights::Rights;
-use guardian_core::backup::steps::PROOF;
+use guardian_backup::jobs;
+use guardian_backup::rights::Rights;
+use guardian_ledger::backup_steps::PROOF;
 use guardian_objects::{CronJob, Object, metadata, names};
 use k8s_openapi::api::batch::v1::Job;
 use k8s_openapi::api::core::v1::Namespace;

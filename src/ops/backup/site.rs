@@ -7,10 +7,10 @@
 use std::cell::OnceCell;
 use std::time::Duration;
 
+use guardian_admission::guard_status;
+use guardian_backup::copy::first_look::LookingPod;
+use guardian_backup::copy::{OTHER_CLASS_FOR_PROOFS, possible_claims};
 use guardian_cluster::if_unchanged;
-use guardian_core::copy::first_look::LookingPod;
-use guardian_core::copy::{OTHER_CLASS_FOR_PROOFS, possible_claims};
-use guardian_core::guard_status;
 use guardian_objects::{Claim, Object, StatefulSet, entries, metadata, named, names};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;

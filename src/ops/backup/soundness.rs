@@ -1,10 +1,10 @@
 //! Reads a stored dump before it is loaded, because `load` drops the present data before it has seen the end of its input.
 
-use guardian_core::backup::INVENTORY;
-use guardian_core::backup::contents::Defect;
-use guardian_core::backup::inventory::Inventory;
-use guardian_core::backup::stored::Backup;
-use guardian_core::policy::Policy;
+use guardian_backup::contents::Defect;
+use guardian_backup::inventory::Inventory;
+use guardian_backup::stored::Backup;
+use guardian_policy::Policy;
+use guardian_policy::tasks::INVENTORY;
 
 use super::load::Scope;
 use super::restic::Restic;

@@ -1,12 +1,12 @@
-//! Examines a pod before it makes a dump. `guardian_core::dump_source` decides.
+//! Examines a pod before it makes a dump. `guardian_backup::dump_source` decides.
 
 use std::time::Duration;
 
-use guardian_core::backup::inventory::Inventory;
-use guardian_core::backup::{DUMP, INVENTORY};
-use guardian_core::dump_source::{Choice, Comparison, Source};
-use guardian_core::lifecycle::command::Command;
+use guardian_backup::dump_source::{Choice, Comparison, judge};
+use guardian_backup::inventory::Inventory;
+use guardian_lifecycle::command::{Command, DumpSource};
 use guardian_objects::names;
+use guardian_policy::tasks::{DUMP, INVENTORY};
 use tokio::time::sleep;
 
 use super::task;
@@ -47,13 +47,13 @@ pub(crate) async fn examine(
     inventory_task: Option<&Command>,
 ) -> Result<Examined, Failure> {
     let view = runner.set.observe().await?;
-    let source = Source::of(view.observed(), &runner.policy, &runner.set.ledger().await?.state, ordinal);
+    let source = DumpSource::of(view.observed(), &runner.policy, &runner.set.ledger().await?.state, ordinal);
     let (comparison, inventory) = match (source.reference, inventory_task) {
         (None, _) => (Comparison::NoReference, None),
         (_, None) => (Comparison::NoTask, None),
         (Some(reference), Some(command)) => Box::pin(compare(runner, ordinal, reference, command)).await,
     };
-    let warnings = match source.judge(&comparison, choice) {
+    let warnings = match judge(&source, &comparison, choice) {
         Ok(warnings) => warnings.iter().map(|warning| printable(warning)).collect(),
         Err(why) => return Ok(Examined::PassedOver(printable(&why))),
     };

@@ -4,10 +4,9 @@ use std::num::NonZeroU64;
 use std::pin::pin;
 use std::time::Duration;
 
-use guardian_core::backup::loss::SHRINK_LIMIT;
-use guardian_core::backup::steps;
-use guardian_core::ledger::{Record, Verdict};
-use guardian_core::reason;
+use guardian_backup::loss::SHRINK_LIMIT;
+use guardian_ledger::{Record, Verdict, backup_steps};
+use guardian_policy::reason;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
@@ -64,7 +63,7 @@ impl Settings {
         }
         let at = now();
         set.note(|ledger| {
-            self.schedules.iter().for_each(|(step, times)| ledger.state.expect_step(step, times, steps::generation(), at));
+            self.schedules.iter().for_each(|(step, times)| ledger.state.expect_step(step, times, backup_steps::generation(), at));
             skipped.iter().for_each(|step| ledger.state.skip_step(step, at));
         })
         .await?;
@@ -80,7 +79,7 @@ impl Settings {
     ) -> Result<String, Failure> {
         let began = now();
         set.note(|ledger| {
-            self.schedules.iter().for_each(|(step, at)| ledger.state.expect_step(step, at, steps::generation(), began));
+            self.schedules.iter().for_each(|(step, at)| ledger.state.expect_step(step, at, backup_steps::generation(), began));
         })
         .await?;
         let ended = interruptible(step, self.timeout, work).await;

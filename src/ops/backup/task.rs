@@ -1,13 +1,13 @@
 //! Finds the tasks of a backup in the policy, and keeps what they print.
 
+use guardian_backup::inventory::Inventory;
 use guardian_cluster::mutex::Mutex;
 use guardian_cluster::runner::Order;
-use guardian_core::backup::inventory::Inventory;
-use guardian_core::backup::loading::{BEGUN, UNCHANGED};
-use guardian_core::lifecycle::command::Command;
-use guardian_core::lifecycle::in_words;
-use guardian_core::policy::{Hook, Policy};
 use guardian_hook::protocol::{Outcome, RunResult, Streamed};
+use guardian_ledger::loading::{BEGUN, UNCHANGED};
+use guardian_lifecycle::command::Command;
+use guardian_lifecycle::in_words;
+use guardian_policy::{Hook, Policy};
 
 use crate::plumbing::exec::WARNING;
 use crate::plumbing::failure::Failure;

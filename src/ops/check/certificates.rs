@@ -1,6 +1,6 @@
 //! Checks that the webhook configurations are complete, and the CAs that they trust.
 
-use guardian_core::finding::Finding;
+use guardian_policy::finding::Finding;
 use jiff::{SignedDuration, Timestamp};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
@@ -103,7 +103,7 @@ fn last_authority(bundle: &[u8], now: Timestamp) -> Option<Authority> {
 
 #[cfg(test)]
 mod tests {
-    use guardian_core::finding::Severity;
+    use guardian_policy::finding::Severity;
     use k8s_openapi::ByteString;
     use rcgen::{CertificateParams, KeyPair};
     use serde_json::json;

@@ -4,11 +4,11 @@
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 
-use guardian_core::finding::Finding;
-use guardian_core::known::Namespace;
-use guardian_core::policy::Selector;
-use guardian_objects::names::{POLICY_WEBHOOK, REQUIRED_WEBHOOKS};
-use guardian_objects::{LabelSelector, Object, names};
+use guardian_objects::names::{self, POLICY_WEBHOOK, REQUIRED_WEBHOOKS};
+use guardian_objects::{LabelSelector, Object};
+use guardian_policy::Selector;
+use guardian_policy::finding::Finding;
+use guardian_status::Namespace;
 use k8s_openapi::api::admissionregistration::v1::{
     MutatingWebhookConfiguration, RuleWithOperations, ValidatingWebhookConfiguration, WebhookClientConfig,
 };

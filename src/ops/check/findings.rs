@@ -2,12 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use guardian_core::finding::{Finding, Line, NEEDS_REPLICA, RESERVE, Severity, parse_line};
-use guardian_core::image_programs::AFTER_RESTART;
-use guardian_core::policy::Policy;
-use guardian_core::role::Claim;
-use guardian_objects::names;
-use guardian_objects::names::POD_NAME;
+use guardian_objects::names::{self, POD_NAME};
+use guardian_policy::Policy;
+use guardian_policy::finding::{Finding, Line, NEEDS_REPLICA, RESERVE, Severity, parse_line};
+use guardian_policy::image_programs::AFTER_RESTART;
+use guardian_policy::role::Claim;
 
 use crate::plumbing::exec::{ExecError, Obstacle};
 use crate::plumbing::messages::printable;
@@ -125,7 +124,6 @@ pub(super) fn shown(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use guardian_core::policy;
 
     use super::*;
 
@@ -156,8 +154,8 @@ mod tests {
 
     #[test]
     fn a_service_that_is_pinned_to_a_replica_fails_unless_each_pod_has_one() {
-        let text = format!("apiVersion: {}\nkind: {}\n", policy::API_VERSION, policy::KIND);
-        let policy = policy::parse("db", &BTreeMap::from([(names::POLICY_KEY.to_owned(), text)])).unwrap();
+        let text = format!("apiVersion: {}\nkind: {}\n", guardian_policy::API_VERSION, guardian_policy::KIND);
+        let policy = guardian_policy::parse("db", &BTreeMap::from([(names::POLICY_KEY.to_owned(), text)])).unwrap();
         let pinned = |pod: &str| Endpoints {
             service: format!("to-{pod}"),
             selector: BTreeMap::from([(POD_NAME.to_owned(), pod.to_owned())]),

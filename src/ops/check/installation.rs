@@ -1,6 +1,6 @@
 //! Checks the Deployments, and the endpoints of the webhook's Service.
 
-use guardian_core::finding::Finding;
+use guardian_policy::finding::Finding;
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::Api;
@@ -128,7 +128,7 @@ fn endpoints(slices: &[EndpointSlice], subject: String) -> Finding {
 
 #[cfg(test)]
 mod tests {
-    use guardian_core::finding::Severity;
+    use guardian_policy::finding::Severity;
     use serde_json::json;
 
     #[test]

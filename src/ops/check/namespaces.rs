@@ -1,9 +1,9 @@
 //! Checks the enabled namespaces: the controller's permissions, and whether the API server calls the webhook.
 
-use guardian_core::finding::Finding;
-use guardian_core::known::Namespace;
 use guardian_objects::WebhookRefusal;
 use guardian_objects::names::POLICY_WEBHOOK;
+use guardian_policy::finding::Finding;
+use guardian_status::Namespace;
 use k8s_openapi::api::rbac::v1::RoleBinding;
 use kube::Api;
 
@@ -125,7 +125,7 @@ fn without_secret(message: &str) -> String {
 #[cfg(test)]
 mod tests {
     use guardian_cluster::ApiError;
-    use guardian_core::finding::Severity;
+    use guardian_policy::finding::Severity;
     use kube::core::Status;
 
     use super::*;

@@ -1,11 +1,11 @@
-//! Tries the programs of a policy's built-in scripts in running pods. `guardian_core::image_programs` decides.
+//! Tries the programs of a policy's built-in scripts in running pods. `guardian_policy::image_programs` decides.
 
 use std::time::Duration;
 
-use guardian_core::finding::Finding;
-use guardian_core::image_programs::{BusyBox, CHECK, Faults, Needs};
-use guardian_core::policy::Policy;
 use guardian_objects::Pod;
+use guardian_policy::Policy;
+use guardian_policy::finding::Finding;
+use guardian_policy::image_programs::{BusyBox, CHECK, Faults, Needs};
 
 use super::findings;
 use crate::plumbing::exec::{self, Obstacle};

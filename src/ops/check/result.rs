@@ -1,6 +1,6 @@
 //! A finding with the keys and words that `guardian check` prints.
 
-use guardian_core::finding::{Finding, Severity};
+use guardian_policy::finding::{Finding, Severity};
 use serde::Serialize;
 
 use crate::plumbing::failure::Failure;

@@ -1,6 +1,7 @@
 //! Checks the permissions of the caller and of the guardian's ServiceAccounts.
 
-use guardian_core::finding::Finding;
+use guardian_policy::finding::Finding;
+use guardian_status::Namespace;
 use k8s_openapi::api::admissionregistration::v1::{ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding};
 use k8s_openapi::api::authorization::v1::{
     ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec, SubjectAccessReview, SubjectAccessReviewSpec,
@@ -14,7 +15,6 @@ use super::result::{APPLY, unread};
 use crate::plumbing::cluster::{Cluster, call};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::Progress;
-use guardian_core::known::Namespace;
 
 /// The manifests with the roles of the controller and of the webhook.
 const CONTROLLER: &str = include_str!("../../../manifests/base/controller-rights.yaml");

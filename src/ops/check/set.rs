@@ -5,13 +5,12 @@ mod own_commands;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use guardian_core::finding::Finding;
-use guardian_core::image_programs::AFTER_RESTART;
-use guardian_core::lint;
-use guardian_core::policy::Policy;
-use guardian_core::request::restart_order::ReportedRole;
-use guardian_core::role::Claim;
+use guardian_lifecycle::request::restart_order::ReportedRole;
 use guardian_objects::{Container, Object, Pod, Service, StatefulSet, of_kind, sends_to};
+use guardian_policy::Policy;
+use guardian_policy::finding::Finding;
+use guardian_policy::image_programs::AFTER_RESTART;
+use guardian_policy::role::Claim;
 use kube::api::ListParams;
 
 use super::findings::{self, Endpoints};
@@ -19,14 +18,10 @@ use super::programs;
 use super::result::{Check, unread};
 use crate::ops::new::stored;
 use crate::plumbing::cluster::Cluster;
-use crate::plumbing::exec;
 use crate::plumbing::failure::Failure;
-use crate::plumbing::in_force;
-use crate::plumbing::manifests;
-use crate::plumbing::preflight;
-use crate::plumbing::schedules;
 use crate::plumbing::script::Script;
 use crate::plumbing::set::Set;
+use crate::plumbing::{exec, in_force, manifests, preflight, schedules};
 
 /// The task that tests a policy's assumptions.
 const PREFLIGHT: &str = "preflight";
@@ -73,9 +68,11 @@ pub(crate) async fn check(
             if files.is_empty() { approved_policy(&set, &policies)? } else { manifests::policy_among(&set.object, &policies)? };
         let selected = guarded().filter(|(_, other)| other.name == policy.name).map(|(set, _)| set);
         for other in selected.filter(|other| !names.contains(&other.name())) {
-            checks.push(findings::also_selected(policy, other.name(), lint::misfit(other, policy, &around)).into());
+            checks.push(
+                findings::also_selected(policy, other.name(), guardian_recognition::rules::misfit(other, policy, &around)).into(),
+            );
         }
-        match lint::misfit(&set.object, policy, &around) {
+        match guardian_recognition::rules::misfit(&set.object, policy, &around) {
             Some(why) if name.is_none() => checks.push(findings::also_selected(policy, own, Some(why)).into()),
             _ => checks.extend(against(&set, policy).await?),
         }

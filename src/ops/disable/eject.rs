@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use guardian_admission::Patch;
 use guardian_cluster::managers;
-use guardian_core::admission::{self, Patch};
-use guardian_core::policy::Policy;
-use guardian_core::request::first_restart;
 use guardian_objects::StatefulSet;
+use guardian_policy::Policy;
+use guardian_restart::first_restart;
 use serde_json::{Value, json};
 
 use crate::ops::check;
@@ -27,7 +27,7 @@ const ATTEMPTS: usize = 5;
 /// The StatefulSets of a namespace that contain something of the guardian, if only the partition of an unfinished first restart.
 pub(crate) async fn guarded_sets(cluster: &Cluster, namespace: &str) -> Result<Vec<StatefulSet>, Failure> {
     let mut sets = cluster.sets(namespace).await?;
-    sets.retain(|set| !admission::eject(set).is_empty() || first_restart::unfinished(set).is_some());
+    sets.retain(|set| !guardian_admission::eject(set).is_empty() || first_restart::unfinished(set).is_some());
     Ok(sets)
 }
 
@@ -79,7 +79,7 @@ pub(in crate::ops) async fn restore_template(cluster: &Cluster, namespace: &str,
     let mut conflicts = 0;
     // The result is whether this process has changed the StatefulSet.
     let attempt = async || {
-        let patch = admission::eject(&set);
+        let patch = guardian_admission::eject(&set);
         if patch.is_empty() {
             return Ok(Found::Done(false));
         }
@@ -100,7 +100,7 @@ pub(in crate::ops) async fn restore_template(cluster: &Cluster, namespace: &str,
             Err(error) => return Err(error),
         }
         let restored = "the webhook keeps restoring what is removed. Check that the namespace is disabled, and try again";
-        Ok(if admission::eject(&set).is_empty() { Found::Done(true) } else { Found::Pending(restored.to_owned()) })
+        Ok(if guardian_admission::eject(&set).is_empty() { Found::Done(true) } else { Found::Pending(restored.to_owned()) })
     };
     if !NOTICED.poll(|_| (), attempt).await?.or_fail(|why| why)? {
         return Ok(());

@@ -1,10 +1,9 @@
 //! Removes reserves, because nothing would end the read-only mode of a database without the controller.
 
-use guardian_core::ledger::{self, Capacity, ReserveState};
-use guardian_core::policy::{Policy, Poll};
-use guardian_core::request::emptied::Subject;
-use guardian_core::request::leaving;
+use guardian_ledger::{Capacity, ReserveState};
 use guardian_objects::{Object, StatefulSet, names};
+use guardian_policy::{Policy, Poll};
+use guardian_restart::leaving;
 
 use crate::ops::check;
 use crate::ops::new::stored;
@@ -48,7 +47,7 @@ pub(crate) async fn find(cluster: &Cluster, namespace: &str) -> Vec<Reserve> {
 /// The policy that selects a StatefulSet, even an excluded one. If that is deleted, the commands of its database's basic policy serve.
 pub(in crate::ops) fn policy_or_basic(set: &StatefulSet, approved: &[Policy], objects: &[Object]) -> Option<Policy> {
     let own = Policy::choose_for(approved, &leaving::without_exclusion(set)).map(|(policy, _)| policy.clone());
-    own.or_else(|| Subject::new(set, &Vec::from_iter(objects)).basic_policy())
+    own.or_else(|| crate::plumbing::emptied::basic_policy(set, &Vec::from_iter(objects)))
 }
 
 impl Reserve {
@@ -60,7 +59,7 @@ impl Reserve {
     /// Fails if a volume is full, where only the read-only mode keeps the server running. A dry run relies on the last measurement.
     pub(crate) async fn require_room(&self, is_dry_run: bool) -> Result<(), Failure> {
         let Ok(ledger) = self.set.ledger().await else { return Ok(()) };
-        let is_released = |reserve: &ledger::Reserve| reserve.state == ReserveState::Released;
+        let is_released = |reserve: &guardian_ledger::Reserve| reserve.state == ReserveState::Released;
         let mut measurement = self.removal.clone();
         measurement.env.remove(names::REMOVE_RESERVE_VARIABLE);
         for (ordinal, _) in ledger.state.capacity.pods.iter().filter(|(_, used)| used.reserve.as_ref().is_some_and(is_released)) {
@@ -108,10 +107,10 @@ impl Reserve {
         }
     }
 
-    async fn run(&self, command: &Poll, pod: &str) -> Result<ledger::Reserve, Failure> {
+    async fn run(&self, command: &Poll, pod: &str) -> Result<guardian_ledger::Reserve, Failure> {
         let output =
             self.set.run(&Script::poll(&self.policy, "reserve", command), pod).await.map_err(|error| error.to_string())?;
-        ledger::Reserve::parse(&output, "").ok_or_else(|| "the command `reserve` has printed no result".into())
+        guardian_ledger::Reserve::parse(&output, "").ok_or_else(|| "the command `reserve` has printed no result".into())
     }
 }
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use guardian_core::pinned::{self, Pin, Selector};
-use guardian_core::switching::{Switch, usual_selector};
+use guardian_objects::pinned::{self, Pin, Selector};
+use guardian_objects::switching::{Switch, usual_selector};
 use guardian_objects::{Pod, Service, StatefulSet, names, sends_to};
 use serde_json::Value;
 

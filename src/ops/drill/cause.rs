@@ -7,7 +7,7 @@ use std::io::{self, BufRead as _, BufReader};
 use std::time::Duration;
 
 use futures::future::join_all;
-use guardian_core::drill::incident::{FRESH_MEGABYTES, Fault, Incident, Target};
+use guardian_advice::drill::incident::{FRESH_MEGABYTES, Fault, Incident, Target};
 use guardian_objects::{Claim, Pod, StatefulSet, names};
 use kube::api::{DeleteParams, EvictParams, Patch, PatchParams};
 use serde_json::{Value, json};

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use guardian_core::admission::shell_container;
-use guardian_core::drill::writes::Client;
-use guardian_core::policy::{Drill, Policy, Probe, Program};
+use guardian_advice::drill::writes::Client;
 use guardian_objects::pod_template::with_only;
 use guardian_objects::{Container, EnvVar, Mount, Object, Pod, PodSpec, StatefulSet, Volume, metadata, names};
+use guardian_policy::image_programs::shell_container;
+use guardian_policy::{Drill, Policy, Probe, Program};
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::json;
 

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use guardian_core::copy::{self, ClusterInfo, Destination, Plan, Purpose, Request};
-use guardian_core::policy::{Drill, Loss, Policy};
+use guardian_backup::copy::{self, ClusterInfo, Destination, Plan, Purpose, Request};
 use guardian_objects::names::{self, POD_NAME};
 use guardian_objects::{Object, Pod, PodSpec, Service, StatefulSet, of_kind};
+use guardian_policy::{Drill, Loss, Policy};
 use serde_json::json;
 
 use super::commands::{self, Variables};
@@ -234,7 +234,7 @@ impl Editor<'_> {
 
 #[cfg(test)]
 mod tests {
-    use guardian_core::policy::{self, Engine};
+    use guardian_policy::Engine;
     use guardian_test_json::{list, text, texts};
     use serde_json::Value;
 
@@ -305,12 +305,12 @@ mod tests {
     fn the_copy_has_no_schedule_and_no_priority_and_its_update_does_not_wait() {
         let copy = copied(example("priorityClassName: critical", ""), false);
         assert!(!json!(copy.objects).to_string().contains("critical"));
-        let policy = policy::parse("policy", &texts(find(&copy, "ConfigMap", "policy").unwrap(), "/data")).unwrap();
+        let policy = guardian_policy::parse("policy", &texts(find(&copy, "ConfigMap", "policy").unwrap(), "/data")).unwrap();
         assert_eq!(
             policy.tasks.iter().map(|(name, task)| (name.as_str(), task.schedule.is_some())).collect::<Vec<_>>(),
             [("upload", false)]
         );
-        assert_eq!(policy.update, Some(policy::Update::default()));
+        assert_eq!(policy.update, Some(guardian_policy::Update::default()));
     }
 
     #[test]
@@ -347,7 +347,7 @@ mod tests {
         let moves = |engine, without_guardian| {
             let copy = copied(built_in(engine), without_guardian);
             let stored = find(&copy, "ConfigMap", &copy.policy.name);
-            let role = stored.and_then(|map| policy::parse("policy", &texts(map, "/data")).unwrap().role);
+            let role = stored.and_then(|map| guardian_policy::parse("policy", &texts(map, "/data")).unwrap().role);
             role.is_some_and(|role| role.moves_pinned)
         };
         assert!(moves("redis-failover", false));

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures::future::join_all;
-use guardian_core::policy::{Drill, Probe};
-use guardian_core::role::Claim;
+use guardian_policy::role::Claim;
+use guardian_policy::{Drill, Probe};
 
 use super::commands;
 use super::copy::Copy;

@@ -2,10 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use guardian_core::copy::{Manifest, Source};
-use guardian_core::policy::{Drill, Policy};
-use guardian_core::recognition;
+use guardian_backup::copy::{Manifest, Source};
 use guardian_objects::{Container, Object, StatefulSet};
+use guardian_policy::{Drill, Policy};
 
 use crate::plumbing::failure::Failure;
 use crate::plumbing::manifests::{self, Document, is_set, stored, the_set};
@@ -79,7 +78,7 @@ fn main_set<'d>(guarded: &[(&'d StatefulSet, &Policy)], documents: &[Document]) 
     }
     let objects: Vec<&Object> = documents.iter().map(|document| &document.value).collect();
     let has_only_replicas =
-        |set: &StatefulSet| recognition::recognise(set, &objects).is_ok_and(|found| found.has_only_replicas());
+        |set: &StatefulSet| guardian_recognition::recognise(set, &objects).is_ok_and(|found| found.has_only_replicas());
     let main = guarded.iter().min_by_key(|(set, policy)| (policy.drill_commands().is_none(), has_only_replicas(set)));
     main.map(|(set, _)| set.name())
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use guardian_core::copy::Purpose;
+use guardian_backup::copy::Purpose;
 use jiff::Timestamp;
 use tempfile::TempDir;
 

@@ -1,7 +1,7 @@
 //! What a drill does in its namespace.
 
-use guardian_core::drill::incident::Right;
-use guardian_core::guard_status;
+use guardian_admission::guard_status;
+use guardian_advice::drill::incident::Right;
 use guardian_objects::Pod;
 use k8s_openapi::api::authorization::v1::{ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec};
 use kube::Api;

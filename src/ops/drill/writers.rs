@@ -1,8 +1,8 @@
 //! Chooses the Service through which the clients of a drill write.
 
-use guardian_core::policy::Policy;
-use guardian_core::role::USUAL_PRIMARY;
 use guardian_objects::{Service, Texts, named, names, sends_to};
+use guardian_policy::Policy;
+use guardian_policy::role::USUAL_PRIMARY;
 
 use super::original::Original;
 use crate::plumbing::failure::Failure;

@@ -3,8 +3,8 @@
 use std::env;
 use std::time::Duration;
 
-use guardian_core::backup::rescheduling;
-use guardian_core::ledger::SideName;
+use guardian_backup::rescheduling;
+use guardian_ledger::SideName;
 
 use super::Driver;
 use crate::ops::backup::postgres::source::LONGEST;

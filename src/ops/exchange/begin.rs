@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use guardian_core::exchange::{self, Server, VolumeChoices};
-use guardian_core::exclusion::Operation;
-use guardian_core::ledger::{Exchange, SideName};
-use guardian_core::policy::Policy;
-use guardian_core::{guard_status, recognition};
+use guardian_admission::guard_status;
+use guardian_backup::exchange::{self, Server, VolumeChoices};
+use guardian_ledger::exclusion::Operation;
+use guardian_ledger::{Exchange, SideName};
 use guardian_objects::{ConfigMap, Container, Object, Service, StatefulSet, names};
+use guardian_policy::Policy;
 use kube::api::ListParams;
 
 use super::random_id;
@@ -39,7 +39,7 @@ pub(crate) async fn members(primary: &Set) -> Result<Vec<Member>, Failure> {
     let mut objects: Vec<Object> = sets.into_iter().map(Object::from).collect();
     objects.extend(services.into_iter().map(Object::from));
     objects.extend(maps.into_iter().map(Object::from));
-    let group = recognition::group(&primary.object, &Vec::from_iter(&objects));
+    let group = guardian_recognition::group(&primary.object, &Vec::from_iter(&objects));
     let mut members = Vec::new();
     for name in [primary.name()].into_iter().chain(group.into_iter().filter(|name| *name != primary.name())) {
         let set = Set::open(cluster, namespace, name).await?;
@@ -94,7 +94,12 @@ pub(super) fn add_side<'s>(
     for (index, (set, policy)) in sets.enumerate() {
         let server = Server::of(set, container(set, policy));
         let own = if index == 0 { folders.to_vec() } else { server.folders_as_replica(folders) };
-        exchange.add_server(side, server, exchange::with_files_of(policy, exchange::data_folders(server, &own, choices)?));
+        exchange::add_server(
+            exchange,
+            side,
+            server,
+            exchange::with_files_of(policy, exchange::data_folders(server, &own, choices)?),
+        );
     }
     Ok(())
 }

@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
-use guardian_core::backup::inventory::{DIGESTS_VARIABLE, Inventory, PROPERTIES_VARIABLE};
-use guardian_core::backup::loading::{DATABASE_VARIABLE, REPLACE_VARIABLE};
-use guardian_core::backup::{INVENTORY, LOAD};
-use guardian_core::exchange::migration::{FILE_VARIABLE, HIDDEN_VARIABLE, MIGRATION_VARIABLE};
-use guardian_core::exchange::{DiskUsage, Kind, VolumeStep, migration};
-use guardian_core::ledger::{Exchange, SideName};
-use guardian_core::policy::{Hook, Policy, Program};
-use guardian_core::recognition::recognise;
+use guardian_backup::exchange::migration::{self, FILE_VARIABLE, HIDDEN_VARIABLE, MIGRATION_VARIABLE};
+use guardian_backup::exchange::{DiskUsage, VolumeStep};
+use guardian_backup::inventory::{DIGESTS_VARIABLE, Inventory, PROPERTIES_VARIABLE};
+use guardian_ledger::loading::{DATABASE_VARIABLE, REPLACE_VARIABLE};
+use guardian_ledger::{Exchange, ExchangeKind, SideName};
 use guardian_objects::{Pod, StatefulSet};
+use guardian_policy::tasks::{INVENTORY, LOAD};
+use guardian_policy::{Hook, Policy, Program};
+use guardian_recognition::recognise;
 use tokio::io::{AsyncRead, AsyncWrite};
 
 use crate::ops::exchange::begin::container;
@@ -33,7 +33,7 @@ pub(super) struct Database {
     /// Whether its server runs alone in a hidden pod.
     pub(super) is_hidden: bool,
     /// Whether its tasks run for a migration, or for a restore.
-    pub(super) kind: Kind,
+    pub(super) kind: ExchangeKind,
 }
 
 /// A task of the policy, ready to run in one pod.
@@ -52,11 +52,11 @@ pub(super) fn require_task(policy: &Policy, name: &str) -> Result<Hook, Failure>
 
 impl Database {
     pub(super) const fn for_migration(set: Set, policy: Policy) -> Self {
-        Self { set, policy, is_hidden: false, kind: Kind::Migration }
+        Self { set, policy, is_hidden: false, kind: ExchangeKind::Migration }
     }
 
     pub(super) fn for_restore(set: Set, policy: &Policy) -> Self {
-        Self { set, policy: policy.clone(), is_hidden: false, kind: Kind::Restore }
+        Self { set, policy: policy.clone(), is_hidden: false, kind: ExchangeKind::Restore }
     }
 
     /// The server of this StatefulSet in a hidden pod. It has no replicas, so no script looks for peers.
@@ -118,7 +118,7 @@ impl Database {
             (DATABASE_VARIABLE, ""),
             (REPLACE_VARIABLE, replaces),
             (PROPERTIES_VARIABLE, "true"),
-            (MIGRATION_VARIABLE, if self.kind == Kind::Migration { "true" } else { "" }),
+            (MIGRATION_VARIABLE, if self.kind == ExchangeKind::Migration { "true" } else { "" }),
             (HIDDEN_VARIABLE, if self.is_hidden { "true" } else { "" }),
         ];
         hook.env.extend(variables.map(|(name, value)| (name.to_owned(), value.to_owned())));

@@ -8,9 +8,9 @@
 mod fill;
 mod plan;
 
-use guardian_core::backup::choice::LATEST;
-use guardian_core::exchange::VolumeChoices;
-use guardian_core::ledger::Exchange;
+use guardian_backup::choice::LATEST;
+use guardian_backup::exchange::VolumeChoices;
+use guardian_ledger::Exchange;
 pub(crate) use plan::Plan;
 
 use super::{Driver, PATIENCE, deadline, record};

@@ -3,8 +3,8 @@
 use std::slice;
 use std::time::Duration;
 
-use guardian_core::exchange::{self, Swap, VolumeFiles, VolumeStep, removal};
-use guardian_core::ledger::{Exchange, SideName};
+use guardian_backup::exchange::{self, Swap, VolumeFiles, VolumeStep, removal};
+use guardian_ledger::{Exchange, SideName};
 use guardian_objects::{Claim, named, names};
 use kube::api::{DeleteParams, Patch, PatchParams};
 use serde_json::json;
@@ -31,7 +31,7 @@ pub(super) enum Database {
 impl Driver {
     /// Puts the files of the target in place.
     pub(super) async fn swap(&mut self) -> Result<(), Failure> {
-        match self.exchange.swap() {
+        match exchange::next_swap(&self.exchange) {
             Swap::Rename(steps) => self.rename(&steps).await?,
             Swap::RemoveCopy => {
                 let removed = self.remove_new_files(Database::Stopped).await;
@@ -52,7 +52,7 @@ impl Driver {
         self.start_swap_pods(&all).await?;
         let found = self.run_step(&all, VolumeStep::Find, target).await?;
         // Up to here, the way back needs none of these pods.
-        self.record(self.exchange.renaming(&found)?).await?;
+        self.record(exchange::renaming(&self.exchange, &found)?).await?;
         self.unmark_replicas(&all).await?;
         self.run_steps(&all, steps).await?;
         for volumes in all {
@@ -64,7 +64,7 @@ impl Driver {
     /// Removes what an unfinished attempt has created.
     pub(super) async fn remove_new_files(&self, database: Database) -> Result<(), Failure> {
         let mut all = self.swap_pods(&self.templates().await?, SideName::Old, database == Database::Running).await?;
-        all.retain(|volumes| volumes.pod == self.exchange.new.first_pod());
+        all.retain(|volumes| volumes.pod == exchange::first_pod(&self.exchange.new));
         self.remove_workers().await?;
         self.start_swap_pods(&all).await?;
         self.run_steps(&all, &removal(SideName::New)).await?;
@@ -92,7 +92,10 @@ impl Driver {
     async fn unmark_replicas(&self, all: &[PodVolumes]) -> Result<(), Failure> {
         let change = Patch::Merge(json!({"metadata": {"annotations": {(names::MEMBER): null, (names::MEMBER_CLAIM): null}}}));
         let api = self.cluster.api_for::<Claim>(&self.namespace);
-        for mount in all.iter().filter(|volumes| volumes.pod != self.exchange.new.first_pod()).flat_map(|volumes| &volumes.mounts)
+        for mount in all
+            .iter()
+            .filter(|volumes| volumes.pod != exchange::first_pod(&self.exchange.new))
+            .flat_map(|volumes| &volumes.mounts)
         {
             call(format!("change the PVC {}", mount.claim), api.patch_metadata(&mount.claim, &PatchParams::default(), &change))
                 .await?;
@@ -102,8 +105,8 @@ impl Driver {
 
     /// Turns the exchange toward the old files, unless the database could not run on them. It then waits `within` for a rollback.
     pub(crate) async fn turn_back(&mut self, within: Duration) -> Result<(), Failure> {
-        let mut undone = self.exchange.undone(now())?;
-        if undone.is_about_to_leave_new_data() && self.exchange.target == SideName::New {
+        let mut undone = exchange::undone(&self.exchange, now())?;
+        if exchange::is_about_to_leave_new_data(&undone) && self.exchange.target == SideName::New {
             let before = std::mem::replace(&mut self.exchange, undone);
             let checked = Box::pin(self.check_way_back()).await;
             undone = std::mem::replace(&mut self.exchange, before);
@@ -116,10 +119,10 @@ impl Driver {
     async fn check_way_back(&mut self) -> Result<(), Failure> {
         let (sets, claims, templates) =
             tokio::try_join!(self.cluster.sets(&self.namespace), self.cluster.claims(&self.namespace), self.templates())?;
-        self.exchange.require_old_claims(&claims)?;
-        self.exchange.follow_release(&sets);
+        exchange::require_old_claims(&self.exchange, &claims)?;
+        exchange::follow_release(&mut self.exchange, &sets);
         self.check_namespace(&templates, Vec::new(), Vec::new()).await?;
-        let mounted = self.exchange.first_data_mounts(templates.server(&self.exchange, SideName::Old, 0)?);
+        let mounted = exchange::first_data_mounts(&self.exchange, templates.server(&self.exchange, SideName::Old, 0)?);
         self.check_nodes(&templates, &Vec::from_iter(mounted.into_iter().map(|mount| mount.claim)), &[]).await?;
         let mut found = Vec::new();
         for volumes in self.swap_pods(&templates, SideName::New, true).await? {
@@ -129,17 +132,17 @@ impl Driver {
                 // Its server does not run, which may be the reason for the undo.
                 Err(error) => {
                     for claim in volumes.mounts.iter().filter_map(|mount| named(&claims, &mount.claim)) {
-                        self.exchange.require_original_claim(&volumes.pod, claim)?;
+                        exchange::require_original_claim(&self.exchange, &volumes.pod, claim)?;
                     }
                     say!("Warning: the old files of {} are checked only after its stop: {error}", volumes.pod);
                     self.exchange.shared_claims.extend(volumes.mounts.into_iter().map(|mount| mount.claim));
                 }
             }
         }
-        self.exchange.note_files_in_place(&found);
-        self.exchange.require_old_files(&found)?;
+        exchange::note_files_in_place(&mut self.exchange, &found);
+        exchange::require_old_files(&self.exchange, &found)?;
         let servers = [templates.server(&self.exchange, SideName::Old, 0)?, templates.server(&self.exchange, SideName::New, 0)?];
-        Ok(self.exchange.require_open_to_old_user(servers, &found)?)
+        Ok(exchange::require_open_to_old_user(&self.exchange, servers, &found)?)
     }
 
     pub(super) async fn look_beside(&self, volumes: &PodVolumes, side: SideName) -> Result<Vec<VolumeFiles>, Failure> {
@@ -166,7 +169,7 @@ impl Driver {
             tokio::try_join!(self.templates(), cluster.claims(namespace), cluster.sets(namespace), pods(cluster, namespace))?;
         let stored = self.exchange.clone();
         for server in [SideName::Old, SideName::New].into_iter().flat_map(|side| templates.servers(&stored, side)) {
-            for volume in self.exchange.spare_further_volumes(server) {
+            for volume in exchange::spare_further_volumes(&mut self.exchange, server) {
                 say!(
                     "Note: the files of the volume {volume} may be yours, and are kept. If they were set aside, they are in .guardian-exchange/{} there.",
                     stored.id
@@ -176,7 +179,7 @@ impl Driver {
         let aside = stored.side_on_volumes().other();
         let unused = exchange::unused_claims(&stored, &claims, &sets, &pods);
         let on_unused = self.look_at_unused(&templates, &unused).await?;
-        self.exchange.spare_claims_with_other_files(&unused, &on_unused, &claims);
+        exchange::spare_claims_with_other_files(&mut self.exchange, &unused, &on_unused, &claims);
         let doomed: Vec<&String> = unused.iter().filter(|claim| !self.exchange.shared_claims.contains(*claim)).collect();
         let mut all = self.swap_pods(&templates, aside.other(), true).await?;
         all.retain(|volumes| volumes.mounts.iter().any(|mount| !doomed.contains(&&mount.claim)));
@@ -184,13 +187,13 @@ impl Driver {
         for volumes in &mut all {
             let mut own = self.look_beside(volumes, aside).await?;
             // The files may belong to another user than the running server's.
-            if self.exchange.discarding(&own).is_err() && volumes.server.take().is_some() {
+            if exchange::discarding(&self.exchange, &own).is_err() && volumes.server.take().is_some() {
                 own = self.look_beside(volumes, aside).await?;
             }
             found.extend(own);
         }
-        let discarding = self.exchange.discarding(&found)?;
-        confirm(&self.exchange.deletions(&found, &unused, &on_unused))?;
+        let discarding = exchange::discarding(&self.exchange, &found)?;
+        confirm(&exchange::deletions(&self.exchange, &found, &unused, &on_unused))?;
         for claim in &doomed {
             self.require_deletable(claim).await?;
         }

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use guardian_core::backup::inventory::{Inventory, in_units};
-use guardian_core::exchange::HiddenPod;
-use guardian_core::exchange::migration::FirstStart;
+use guardian_backup::exchange::HiddenPod;
+use guardian_backup::exchange::migration::FirstStart;
+use guardian_backup::inventory::Inventory;
+use guardian_objects::quantity::in_units;
 use tokio::time::{Instant, sleep};
 
 use super::database::Database;

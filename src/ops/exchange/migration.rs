@@ -17,9 +17,9 @@ mod start;
 
 use std::time::Duration;
 
-use guardian_core::exchange::VolumeChoices;
-use guardian_core::exchange::migration::Report;
-use guardian_core::guard_status;
+use guardian_admission::guard_status;
+use guardian_backup::exchange::VolumeChoices;
+use guardian_backup::exchange::migration::Report;
 use plan::Plan;
 pub(crate) use prepare::Prepared;
 

@@ -1,8 +1,8 @@
 //! Keeps the pods of a StatefulSet from running without a change of the StatefulSet: a stopped pod with a finalizer keeps its name taken,
 //! and a placeholder takes a name that is free.
 
+use guardian_backup::exchange::{self, PodState, placeholder};
 use guardian_cluster::if_unchanged;
-use guardian_core::exchange::{PodState, placeholder};
 use guardian_objects::{Pod, StatefulSet, named, names};
 use kube::api::{DeleteParams, Patch, PatchParams};
 use serde_json::{Value, json};
@@ -40,8 +40,9 @@ impl Driver {
             return unless_outdated(call("delete a placeholder", api.delete(&name, &DeleteParams::default())).await.map(drop));
         }
         let pods = super::pods(&self.cluster, &self.namespace).await?;
-        let is_placeholder = |pod: &&Pod| self.exchange.has_pod(pod.name()) && PodState::of(pod) == PodState::Placeholder;
-        let has_stopped = |pod: &&Pod| self.exchange.has_pod(pod.name()) && pod.has_ended();
+        let is_placeholder =
+            |pod: &&Pod| exchange::has_pod(&self.exchange, pod.name()) && PodState::of(pod) == PodState::Placeholder;
+        let has_stopped = |pod: &&Pod| exchange::has_pod(&self.exchange, pod.name()) && pod.has_ended();
         let mut idle = pods.iter().filter(|pod| is_placeholder(pod) || has_stopped(pod));
         if let Some(pod) = idle.find(|pod| pod.spec().active_deadline_seconds().is_none()) {
             let never = Patch::Merge(json!({"spec": {"activeDeadlineSeconds": i32::MAX}}));

@@ -1,9 +1,9 @@
-//! Checks the real place while the database still serves: permissions, admission, quotas and nodes. `guardian_core::exchange` judges them.
+//! Checks the real place while the database still serves: permissions, admission, quotas and nodes. `guardian_backup::exchange` judges them.
 
 use std::time::Duration;
 
-use guardian_core::exchange::{self, Demand, Placement, Surroundings};
-use guardian_core::scan::Kind;
+use guardian_advice::scan::Kind;
+use guardian_backup::exchange::{self, Demand, Placement, Surroundings};
 use guardian_objects::{Claim, NamespaceLimits, Object, PersistentVolume, Pod, Refusal, StatefulSet, named, names};
 use k8s_openapi::api::authorization::v1::SelfSubjectAccessReview;
 use k8s_openapi::api::core::v1;
@@ -87,7 +87,7 @@ impl Driver {
         let (mut stopped, swaps, ()) =
             tokio::try_join!(pods(cluster, namespace), self.swap_pods(templates, exchange.target, false), self.require_rights())?;
         exchange::refuse_shared(exchange, &stopped)?;
-        stopped.retain(|pod| exchange.has_pod(pod.name()) && !pod.has_ended());
+        stopped.retain(|pod| exchange::has_pod(exchange, pod.name()) && !pod.has_ended());
         let mut demand =
             Demand { objects, stopped, workers: servers.into_iter().map(|pod| vec![pod]).collect(), ..Demand::default() };
         demand.workers.push(swaps.into_iter().map(|swap| swap.manifest).collect());
@@ -181,8 +181,10 @@ impl Driver {
     /// Fails if no node could take the pod that mounts these PVCs, or the first pod afterwards. `rendered` has those that a release brings.
     pub(super) async fn check_nodes(&self, templates: &Templates, mounted: &[String], rendered: &[Claim]) -> Result<(), Failure> {
         let Self { cluster, namespace, exchange, limits } = self;
-        let old =
-            cluster.read::<Pod>(namespace, &exchange.side(exchange.side_on_volumes()).first_pod()).await?.unwrap_or_default();
+        let old = cluster
+            .read::<Pod>(namespace, &exchange::first_pod(exchange.side(exchange.side_on_volumes())))
+            .await?
+            .unwrap_or_default();
         let (around, mut claims) = match self.surroundings(&old, mounted).await {
             Err(error) if error.code() == Some(403) => {
                 // The pods of a restore use the server's own volumes and resources. Its Job is not given the pods of the whole cluster for this.

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use guardian_core::exclusion::Operation;
-use guardian_core::ledger::{Exchange, ExchangeStage as Stage, Ledger, State, Verdict};
-use guardian_core::reason;
+use guardian_ledger::exclusion::Operation;
+use guardian_ledger::{Exchange, ExchangeStage as Stage, Ledger, State, Verdict};
 use guardian_objects::{StatefulSet, named};
+use guardian_policy::reason;
 
 use super::{Driver, begin, preflight, random_id};
 use crate::plumbing::cluster::Cluster;

@@ -1,8 +1,8 @@
 //! A restore to a moment that replaces the data of a running StatefulSet. The old files stay on the volumes.
 
-use guardian_core::copy::{self, FirstPod, Purpose, REPLAY_CONTAINER};
-use guardian_core::exchange::{self, HiddenPod, RestoreRequest, Server, VolumeChoices, VolumeFiles};
-use guardian_core::ledger::{Exchange, Replay, SideName};
+use guardian_backup::copy::{self, FirstPod, Purpose, REPLAY_CONTAINER};
+use guardian_backup::exchange::{self, HiddenPod, Server, VolumeChoices, VolumeFiles};
+use guardian_ledger::{Exchange, Replay, RestoreRequest, SideName};
 use guardian_objects::{named, names};
 use jiff::Timestamp;
 
@@ -116,10 +116,10 @@ async fn check(driver: &mut Driver, set: &Set, target: &Target, needed: u64) -> 
             exchange::require_room(claim, usage.free, needed, &set.namespace)?;
         }
     }
-    driver.exchange.note_files_in_place(&found);
+    exchange::note_files_in_place(&mut driver.exchange, &found);
     driver.check_namespace(&templates, vec![pod(driver, set, target).await?.manifest], Vec::new()).await?;
     let exchange = &driver.exchange;
-    let mounted = exchange.first_data_mounts(templates.server(exchange, SideName::Old, 0)?);
+    let mounted = exchange::first_data_mounts(exchange, templates.server(exchange, SideName::Old, 0)?);
     driver.check_nodes(&templates, &Vec::from_iter(mounted.into_iter().map(|mount| mount.claim)), &[]).await?;
     let servers = templates.servers(exchange, SideName::Old);
     Ok(exchange::volume_plan(exchange, &servers, &servers, &found))
@@ -173,7 +173,7 @@ async fn pod(driver: &Driver, set: &Set, target: &Target) -> Result<HiddenPod, F
     let name = driver.pod_name("replay");
     let first = FirstPod::of(&set.object)?;
     let server = Server::of(&set.object, first.container());
-    let mounts = exchange.first_data_mounts(server);
+    let mounts = exchange::first_data_mounts(exchange, server);
     let planned = ReplayPod::plan(set, Purpose::Recovery, (&set.namespace, &name), &target.recovery, None).await?;
     let hidden = HiddenPod::of_pod(planned.manifest, &exchange.id, &name).on_new_data(&mounts).with_mounts(&mounts);
     Ok(hidden.preparing(exchange, &mounts).within(&driver.allowance(server, std::slice::from_ref(&set.object))))

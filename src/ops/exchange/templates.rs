@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use guardian_core::exchange::{self, Allowance, Server};
-use guardian_core::guard_status;
-use guardian_core::ledger::{Exchange, SideName};
+use guardian_admission::guard_status;
+use guardian_backup::exchange::{self, Allowance, Server};
+use guardian_ledger::{Exchange, SideName};
 use guardian_objects::pod_template::rename_references;
 use guardian_objects::{Claim, ConfigMap, Object, Secret, StatefulSet, named, names};
 use k8s_openapi::api::core::v1;
@@ -141,7 +141,7 @@ impl Driver {
         if !self.exchange.kind().changes_release() {
             return Ok(());
         }
-        for claim in self.exchange.never_used_claims(&self.cluster.sets(&self.namespace).await?) {
+        for claim in exchange::never_used_claims(&self.exchange, &self.cluster.sets(&self.namespace).await?) {
             if let Err(error) = self.delete_claim(claim).await {
                 say!("Warning: the empty PVC {claim} is left: {error}");
             }

@@ -1,9 +1,9 @@
 //! Reaches the volumes of each pod: through the running server, or through a pod of the exchange.
 
 use futures::future::try_join_all;
-use guardian_core::exchange::crash_loop::runs_steadily;
-use guardian_core::exchange::{DataMount, HiddenPod, Server, SwapPod, VolumeFiles, VolumeStep};
-use guardian_core::ledger::SideName;
+use guardian_backup::exchange::crash_loop::runs_steadily;
+use guardian_backup::exchange::{self, DataMount, HiddenPod, Server, SwapPod, VolumeFiles, VolumeStep};
+use guardian_ledger::SideName;
 use guardian_objects::{Pod, named, names};
 
 use super::templates::Templates;
@@ -53,7 +53,7 @@ impl Driver {
         let Self { cluster, namespace, exchange, .. } = self;
         let (claims, sets, pods) =
             tokio::try_join!(cluster.claims(namespace), cluster.sets(namespace), pods(cluster, namespace))?;
-        let release_matches = is_beside || exchange.mismatch(image_side, &sets).is_none();
+        let release_matches = is_beside || exchange::mismatch(exchange, image_side, &sets).is_none();
         let mut all = Vec::new();
         for (set_index, stored) in templates.servers(exchange, owner).into_iter().enumerate() {
             // The present image and pull secrets may be the only ones that still exist.
@@ -64,9 +64,10 @@ impl Driver {
                 _ => templates.server(exchange, side, set_index),
             };
             let allowance = self.allowance(server_of(exchange.side_on_volumes())?, &sets);
-            for (ordinal, mounts) in exchange.data_mounts_by_pod(stored, &claims) {
-                let uses_them =
-                    |pod: &&Pod| exchange.has_pod(pod.name()) && mounts.iter().any(|mount| pod.uses_claim(&mount.claim));
+            for (ordinal, mounts) in exchange::data_mounts_by_pod(exchange, stored, &claims) {
+                let uses_them = |pod: &&Pod| {
+                    exchange::has_pod(exchange, pod.name()) && mounts.iter().any(|mount| pod.uses_claim(&mount.claim))
+                };
                 let user = if is_beside { pods.iter().find(uses_them) } else { None };
                 let beside = user.and_then(Pod::node);
                 let planned =
@@ -147,7 +148,7 @@ impl Driver {
             let server = Server::of(&set, &layout.container);
             for ordinal in server.set.ordinals() {
                 let pod = names::pod(&layout.name, ordinal);
-                let mounts = exchange.data_mounts(server, ordinal);
+                let mounts = exchange::data_mounts(exchange, server, ordinal);
                 match worker::on_volumes(
                     cluster,
                     (namespace, &pod, server.container),

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use guardian_core::exchange::migration::{self, StartFailure};
-use guardian_core::exchange::{DiskUsage, idle_grace_seconds};
-use guardian_core::policy::Program;
+use guardian_backup::exchange::migration::{self, StartFailure};
+use guardian_backup::exchange::{DiskUsage, idle_grace_seconds};
 use guardian_objects::{ContainerStatus, Pod, Refusal, StatefulSet};
+use guardian_policy::Program;
 use kube::api::LogParams;
 
 use super::templates::Templates;

@@ -1,8 +1,9 @@
 //! Schedules the backups of a database that has just been guarded, and runs the first backup and proof.
 
-use guardian_core::backup::steps::{BACKUP, PROOF};
-use guardian_core::backup::{DUMP, rescheduling};
+use guardian_backup::rescheduling;
+use guardian_ledger::backup_steps::{BACKUP, PROOF};
 use guardian_objects::{Object, names};
+use guardian_policy::tasks::DUMP;
 use k8s_openapi::api::batch::v1::CronJob;
 use k8s_openapi::api::core::v1::Secret;
 

@@ -3,13 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use guardian_core::request::first_restart;
 use guardian_objects::names;
 use guardian_objects::quantity::counted;
+use guardian_restart::first_restart;
 
 use super::member::Member;
-use super::progress;
-use super::restart;
+use super::{progress, restart};
 use crate::ops::new::stored;
 use crate::plumbing::emptied;
 use crate::plumbing::failure::Failure;

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use guardian_core::backup::LOAD;
-use guardian_core::exchange::crash_loop::{advice_to_set_aside, fails_at_start, runs_steadily};
-use guardian_core::request::first_restart;
+use guardian_backup::exchange::crash_loop::{fails_at_start, runs_steadily};
+use guardian_ledger::advice_to_set_aside;
 use guardian_objects::Pod;
+use guardian_policy::tasks::LOAD;
+use guardian_restart::first_restart;
 
 use super::member::Member;
-use super::progress;
-use super::restart;
+use super::{progress, restart};
 use crate::plumbing::emptied::container;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::now;

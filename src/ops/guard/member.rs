@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use guardian_core::policy::Policy;
-use guardian_core::request::restart_order::{self, Rank, ReportedRole};
-use guardian_core::{guard_status, in_place};
+use guardian_admission::{guard_status, in_place};
+use guardian_lifecycle::request::restart_order::{self, Rank, ReportedRole};
 use guardian_objects::names;
+use guardian_policy::Policy;
 use jiff::SignedDuration;
 
 use crate::ops::check::{self, Check, State};

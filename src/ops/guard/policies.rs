@@ -1,9 +1,9 @@
 //! Finds or writes the policy for each StatefulSet of a database, and stores the new ones.
 
-use guardian_core::draft::{self, Objects, Wishes};
-use guardian_core::policy::{self, Policy};
-use guardian_core::request::first_restart;
+use guardian_advice::draft::{self, Objects, Wishes};
 use guardian_objects::{ConfigMap, Object, StatefulSet, of_kind};
+use guardian_policy::Policy;
+use guardian_restart::first_restart;
 
 use super::member::Member;
 use crate::ops::check;
@@ -84,7 +84,7 @@ fn write(objects: &Objects<'_>, around: &[Object], wishes: Wishes<'_>) -> Result
     if of_kind::<ConfigMap>(around).any(|other| other.name() == name && other.data() != data) {
         return Err(format!("there is already a ConfigMap {name}, which is no approved policy for it: approve it with `guardian policy approve`, or delete it").into());
     }
-    Ok((policy::parse(name, &data).map_err(|invalid| invalid.to_string())?, draft.manifest))
+    Ok((guardian_policy::parse(name, &data).map_err(|invalid| invalid.to_string())?, draft.manifest))
 }
 
 /// Approves an existing policy again, because an approval by 0.4.0 does not let it guard running pods.

@@ -1,9 +1,9 @@
 //! Reads from a StatefulSet how far the restart has come that gives its pods the guardian's part.
 
+use guardian_admission::{guard_status, in_place};
 use guardian_cluster::revision::REVISION;
-use guardian_core::request::first_restart;
-use guardian_core::{guard_status, in_place};
 use guardian_objects::{Pod, StatefulSet, names};
+use guardian_restart::first_restart;
 
 use crate::plumbing::set::Set;
 

@@ -1,33 +1,31 @@
 //! Restarts the pods of a database, so that they get the guardian's part from their template.
 //!
 //! If they are guarded in place, that is an ordinary guarded update. Otherwise, this command paces it, as
-//! `guardian_core::request::first_restart` decides.
+//! `guardian_restart::first_restart` decides.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use guardian_core::copied_runners::CopiedRunners;
-use guardian_core::in_place;
-use guardian_core::policy::Update;
-use guardian_core::request::Progress;
-use guardian_core::request::trial_pod::Outcome;
-use guardian_core::request::update::{self, Decision, Order};
-use guardian_core::request::{first_restart, leaving, trial_pod};
+use guardian_admission::in_place;
+use guardian_ledger::copied_runners::CopiedRunners;
+use guardian_lifecycle::request::Progress;
+use guardian_lifecycle::request::update::{self, Decision, Order};
 use guardian_objects::{Pod, StatefulSet};
+use guardian_policy::Update;
+use guardian_restart::trial_pod::{self, Outcome};
+use guardian_restart::{first_restart, leaving};
 use jiff::SignedDuration;
 
 use super::member::Member;
 use super::progress::{has_begun, is_needed, is_written};
 use super::{running_pods, trial};
-use crate::plumbing::emptied;
 use crate::plumbing::failure::Failure;
-use crate::plumbing::now;
 use crate::plumbing::removal::{self, Removal};
-use crate::plumbing::restart::StopSignals;
-use crate::plumbing::restart::{is_updated, take, unavailable};
+use crate::plumbing::restart::{StopSignals, is_updated, take, unavailable};
 use crate::plumbing::set::Set;
 use crate::plumbing::settled::View;
 use crate::plumbing::wait::{self, Found, Wait};
+use crate::plumbing::{emptied, now};
 
 /// How long the webhook may take to learn of a new policy.
 const POLICY_KNOWN: Wait = Wait::within(Duration::from_secs(30));

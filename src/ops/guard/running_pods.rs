@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use guardian_core::copied_runners::CopiedRunners;
-use guardian_core::in_place;
-use guardian_core::request::first_restart;
+use guardian_admission::in_place;
+use guardian_ledger::copied_runners::CopiedRunners;
 use guardian_objects::{Pod, names};
+use guardian_restart::first_restart;
 use serde_json::json;
 
 use super::member::Member;
@@ -79,7 +79,7 @@ fn missing(member: &Member, view: &View) -> Option<String> {
 
 fn containers<'a>(member: &'a Member, pod: &'a Pod) -> impl Iterator<Item = &'a str> {
     let first = pod.spec().containers().first().map(|container| container.name()).unwrap_or_default();
-    in_place::containers(&member.policy, first).into_iter()
+    member.policy.runner_containers(first).into_iter()
 }
 
 /// A container of a ready pod that cannot take the runner, and the reason.

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use guardian_core::policy::Program;
-use guardian_core::request::trial_pod::{self, Outcome};
 use guardian_objects::{Container, Object, Pod, StatefulSet, names};
+use guardian_policy::Program;
+use guardian_restart::trial_pod::{self, Outcome};
 use kube::api::PostParams;
 
 use crate::plumbing::failure::Failure;

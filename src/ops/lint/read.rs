@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use guardian_core::lint::{Rule, rule};
-use guardian_core::policy::{self, Policy, PolicyError};
 use guardian_objects::{ConfigMap, names};
+use guardian_policy::{Policy, PolicyError};
+use guardian_recognition::rules::{Rule, rule};
 
 use super::kustomize::Kustomize;
 use crate::plumbing::manifests::{self, Document, Found, ManifestError, Wrong};
@@ -136,8 +136,10 @@ impl Manifests {
                 self.found.push(item.locate(rule::POLICY_WITHOUT_LABEL, &["metadata".to_owned()], message));
             }
             Some(Found::Bare) => match kustomize.generated(item.document.file()) {
-                None => self.found.push(item.locate(rule::BARE_POLICY, &[], format!("a document of kind {}", policy::KIND))),
-                Some(map) => match policy::parse(&map.name, &map.data) {
+                None => {
+                    self.found.push(item.locate(rule::BARE_POLICY, &[], format!("a document of kind {}", guardian_policy::KIND)))
+                }
+                Some(map) => match guardian_policy::parse(&map.name, &map.data) {
                     _ if !map.has_label => {
                         let message = format!("kustomize puts this policy into {}, but without the policy label", map.name);
                         self.found.push(item.locate(rule::POLICY_WITHOUT_LABEL, &[], message));
@@ -174,7 +176,7 @@ impl Item {
     /// What its policy says, but can hardly mean.
     pub(super) fn doubts(&self) -> impl Iterator<Item = Located> {
         // kustomize puts the policy into a ConfigMap.
-        let is_bare = self.document.value.kind() == policy::KIND;
+        let is_bare = self.document.value.kind() == guardian_policy::KIND;
         self.policy.iter().flat_map(|policy| &policy.doubts).map(move |doubt| {
             let found = if is_bare { self.locate_in_file(doubt) } else { self.locate_in_policy(doubt) };
             Located { rule: rule::DOUBTFUL_POLICY, ..found }

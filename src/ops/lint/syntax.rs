@@ -5,9 +5,9 @@ use std::io::Write as _;
 use std::process::{Command, Output, Stdio};
 use std::{env, thread};
 
-use guardian_core::authoring::Source;
-use guardian_core::lint::rule::SCRIPT_SYNTAX;
+use guardian_advice::authoring::Source;
 use guardian_objects::names;
+use guardian_recognition::rules::rule::SCRIPT_SYNTAX;
 
 use super::read::{Item, Located};
 use crate::plumbing::messages::printable;

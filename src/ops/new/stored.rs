@@ -1,6 +1,5 @@
 //! What `guardian new` asks the cluster.
 
-use guardian_core::recognition;
 use guardian_objects::{ConfigMap, Deployment, DisruptionBudget, Job, Object, Service, StatefulSet, Typed};
 use kube::api::ListParams;
 
@@ -22,7 +21,7 @@ pub(in crate::ops) async fn objects(cluster: &Cluster, namespace: &str) -> Resul
 
 /// The names of the StatefulSets that form one database with this one, including its own.
 pub(in crate::ops) fn database_of<'o>(set: &'o StatefulSet, around: &[&'o Object]) -> Vec<&'o str> {
-    let group = recognition::group(set, around);
+    let group = guardian_recognition::group(set, around);
     if group.is_empty() { vec![set.name()] } else { group }
 }
 

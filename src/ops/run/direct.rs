@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use guardian_core::authoring::{Format, Reading};
-use guardian_core::guard_status;
-use guardian_core::lifecycle::command::{self, Command};
-use guardian_core::policy::Policy;
+use guardian_admission::guard_status;
+use guardian_advice::authoring::{Format, Reading};
+use guardian_lifecycle::command::{self, Command};
 use guardian_objects::{Pod, names};
+use guardian_policy::Policy;
 
 use crate::plumbing::exec::Captured;
 use crate::plumbing::failure::Failure;

@@ -1,8 +1,8 @@
 //! How a run has ended, and the exit code for that.
 
 use guardian_cluster::runner::Order;
-use guardian_core::lifecycle::command::DECLINED;
 use guardian_hook::protocol::{EMPTY_COMMAND, Outcome, RunResult};
+use guardian_lifecycle::command::DECLINED;
 use guardian_objects::names;
 
 use crate::plumbing::failure::Failure;

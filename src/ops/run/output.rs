@@ -3,11 +3,11 @@
 use std::io::{self, Write};
 use std::time::Instant;
 
+use guardian_backup::contents::Scanner;
+use guardian_backup::inventory::Inventory;
 use guardian_cluster::runner::Order;
-use guardian_core::backup::contents::Scanner;
-use guardian_core::backup::inventory::Inventory;
-use guardian_core::lifecycle::command::DUMP;
 use guardian_hook::protocol::{Outcome, RunResult, Streamed, Tail};
+use guardian_lifecycle::command::DUMP;
 
 use super::done::End;
 use crate::plumbing::messages::{Progress, printable};

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use guardian_core::lifecycle::command::{Command, Refused};
-use guardian_core::policy::Program;
-use guardian_core::request::password::{self, Place, STORE_PASSWORD, Secrets, Template};
+use guardian_lifecycle::command::{Command, Refused};
+use guardian_lifecycle::request::password::{self, Place, Secrets, Template};
 use guardian_objects::names;
+use guardian_policy::Program;
+use guardian_policy::tasks::STORE_PASSWORD;
 use k8s_openapi::api::core::v1::Secret;
 
 use crate::plumbing::failure::Failure;

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use futures::{StreamExt as _, stream};
-use guardian_core::policy::Program;
-use guardian_core::scan::{Answer, Database, Inventory, Questions};
+use guardian_advice::scan::{Answer, Database, Inventory, Questions};
 use guardian_objects::{Pod, StatefulSet};
+use guardian_policy::Program;
 
 use crate::plumbing::cluster::Cluster;
 use crate::plumbing::exec::{ExecError, Obstacle};

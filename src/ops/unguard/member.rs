@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use guardian_core::admission;
-use guardian_core::exchange::crash_loop::{advice_to_set_aside, crash_loop};
-use guardian_core::in_place;
-use guardian_core::policy::{Policy, Poll};
-use guardian_core::request::first_restart;
-use guardian_core::request::leaving::{self, Dependence};
+use guardian_admission::in_place;
+use guardian_backup::exchange::crash_loop::crash_loop;
+use guardian_ledger::advice_to_set_aside;
 use guardian_objects::{CronJob, Object, Pod, Service};
+use guardian_policy::{Policy, Poll};
+use guardian_restart::first_restart;
+use guardian_restart::leaving::{self, Dependence};
 
 use crate::ops::backup::schedule;
 use crate::ops::disable::reserves::Reserve;
@@ -56,7 +56,7 @@ impl Member {
         let mut pods = set.view().await?.pods;
         let primaries = primaries(&set, policy.as_ref(), pods.values()).await;
         let held = leaving::held_by_partition(&set.object, &pods);
-        let has_our_part = !admission::eject(&set.object).is_empty();
+        let has_our_part = !guardian_admission::eject(&set.object).is_empty();
         pods.retain(|ordinal, pod| {
             let is_outdated = has_our_part && !leaving::returns_to(&set.object, pod);
             (is_outdated || in_place::has_runner_volume(pod)) && first_restart::reaches(&set.object, *ordinal)

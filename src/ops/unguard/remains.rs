@@ -2,10 +2,9 @@
 
 use std::sync::Arc;
 
-use guardian_core::backup::steps::LOG;
-use guardian_core::ledger;
-use guardian_core::request::leaving;
+use guardian_ledger::backup_steps::LOG;
 use guardian_objects::{ConfigMap, names};
+use guardian_restart::leaving;
 
 use super::member::Member;
 use crate::ops::backup::{postgres, scheduled};
@@ -93,7 +92,7 @@ pub(super) async fn objects(Member { set, policy, left, .. }: &Member) -> Vec<St
     {
         all.push(format!("The policy {policy}. Delete it, also in Git or in your chart, unless another StatefulSet uses it."));
     }
-    let history = ledger::name_for(name);
+    let history = guardian_ledger::name_for(name);
     if exists(set, &history).await {
         all.push(format!("The ConfigMap {history} with its history, and any annotations of the guardian on its PVCs."));
     }

@@ -1,8 +1,8 @@
 //! Removes the guardian's part from a template, and restarts the pods one at a time.
 
-use guardian_core::request::{first_restart, leaving};
-use guardian_core::{admission, in_place};
+use guardian_admission::in_place;
 use guardian_objects::names;
+use guardian_restart::{first_restart, leaving};
 
 use super::member::Member;
 use crate::ops::disable::eject;
@@ -33,7 +33,7 @@ async fn begin(set: &Set) -> Result<Found<()>, Failure> {
     let set = set.reread().await?;
     let pods = set.view().await?.pods;
     let has_guarded_pod = pods.values().any(in_place::has_runner_volume);
-    if admission::eject(&set.object).is_empty() {
+    if guardian_admission::eject(&set.object).is_empty() {
         let is_settled = first_restart::unfinished(&set.object).is_some() || !has_guarded_pod;
         return Ok(Found::when(is_settled || set.merge_as_owner(&set.object, &leaving::resume(&set.object)).await?.is_some()));
     }

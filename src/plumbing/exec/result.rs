@@ -2,7 +2,7 @@
 
 use guardian_cluster::errors;
 use guardian_cluster::exec::marked::End;
-use guardian_core::backup::loading::BEGUN;
+use guardian_ledger::loading::BEGUN;
 use kube::client::UpgradeConnectionError;
 
 use crate::plumbing::failure::Failure;

@@ -52,7 +52,7 @@ fn of_outcome(name: &str, outcome: Outcome) -> Option<Result<Captured, ExecError
             let code = u8::try_from(*code).unwrap_or(u8::MAX);
             Ok(Captured { stdout: outcome.stdout.text.into_bytes(), stderr: outcome.stderr.text, code })
         }
-        _ => Err(failed(guardian_core::lifecycle::in_words(name, &outcome), false)),
+        _ => Err(failed(guardian_lifecycle::in_words(name, &outcome), false)),
     })
 }
 

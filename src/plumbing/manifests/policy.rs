@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use guardian_core::policy::{self, Invalid, Policy};
 use guardian_objects::{ConfigMap, Object, StatefulSet, names};
+use guardian_policy::{Invalid, Policy};
 use serde_json::Value;
 
 use super::{Document, stored};
@@ -34,7 +34,7 @@ pub(crate) enum Wrong {
 impl Document {
     /// The policy that it is, or nearly is.
     pub(crate) fn policy(&self) -> Option<Found> {
-        if self.value.kind() == policy::KIND {
+        if self.value.kind() == guardian_policy::KIND {
             return Some(Found::Bare);
         }
         let map = stored(self.value.as_kind::<ConfigMap>()?);
@@ -46,7 +46,7 @@ impl Document {
             }
         }
         let text = map.value(names::POLICY_KEY);
-        text.is_some_and(|text| text.contains(policy::API_VERSION)).then_some(Found::WithoutLabel)
+        text.is_some_and(|text| text.contains(guardian_policy::API_VERSION)).then_some(Found::WithoutLabel)
     }
 
     /// The kind that it should have, if its own differs only in capital letters: the API server does not know it then.
@@ -92,5 +92,5 @@ fn read(map: &ConfigMap) -> Result<Box<Policy>, Wrong> {
         Ok((key.clone(), text.to_owned()))
     };
     let data = members(map.data_as_written()).map(text).collect::<Result<BTreeMap<_, _>, Wrong>>()?;
-    Ok(Box::new(policy::parse_map(map.name(), &data, members(map.binary_data_as_written()).map(|(key, _)| key))?))
+    Ok(Box::new(guardian_policy::parse_map(map.name(), &data, members(map.binary_data_as_written()).map(|(key, _)| key))?))
 }

@@ -1,7 +1,7 @@
 //! Which StatefulSet among manifests is meant, and which policy guards it.
 
-use guardian_core::policy::Policy;
 use guardian_objects::{Object, StatefulSet};
+use guardian_policy::Policy;
 
 use super::{Document, Found};
 use crate::plumbing::failure::Failure;

@@ -1,6 +1,6 @@
 //! Files as people save them.
 
-use guardian_core::yaml;
+use guardian_objects::yaml;
 use serde_json::json;
 
 use super::*;

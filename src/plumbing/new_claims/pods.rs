@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
 
-use guardian_core::backup::jobs::Limits;
-use guardian_core::copy::first_look::{self, ANSWER_FILE, Content, IGNORED, LookingPod};
-use guardian_core::exchange::migration::{StartFailure, start_failure};
+use guardian_backup::copy::first_look::{self, ANSWER_FILE, Content, IGNORED, LookingPod};
+use guardian_backup::exchange::migration::{StartFailure, start_failure};
+use guardian_backup::jobs::Limits;
 use guardian_objects::{Object, Pod, Refusal, named, names};
 use kube::api::{ListParams, PostParams};
 use serde_json::json;

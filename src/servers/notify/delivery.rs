@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use guardian_core::notification::{Message, Report, Style, is_about_message};
+use guardian_status::notification::{Message, Report, Style, is_about_message};
 use tokio::time::sleep;
 
 use super::receiver::{Receiver, Refusal};

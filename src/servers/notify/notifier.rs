@@ -6,8 +6,8 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use guardian_cluster::clock::Clock;
 use guardian_cluster::mutex::Mutex;
-use guardian_core::known::Observation;
-use guardian_core::notification::{Health, Observed, Outbox, Reach, Report, WebhookState};
+use guardian_status::Observation;
+use guardian_status::notification::{Health, Observed, Outbox, Reach, Report, WebhookState};
 use prometheus::{IntGauge, Registry};
 use tokio::time::{Instant, sleep, timeout};
 

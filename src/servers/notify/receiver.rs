@@ -6,7 +6,7 @@ use std::error::Error;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use guardian_core::notification::{Body, Format, Message, Style};
+use guardian_status::notification::{Body, Format, Message, Style};
 use http::header::USER_AGENT;
 use http::{Method, Request, Uri};
 use kube::Config;

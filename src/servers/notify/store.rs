@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use guardian_core::notification::{Health, Outbox};
+use guardian_status::notification::{Health, Outbox};
 use k8s_openapi::api::coordination::v1::Lease;
 use kube::ResourceExt as _;
 use kube::api::{ObjectMeta, PostParams};

@@ -8,8 +8,8 @@ use std::time::Duration;
 use axum::Router;
 use axum::http::{HeaderMap, StatusCode};
 use guardian_cluster::mutex::Mutex;
-use guardian_core::notification::{Absence, Observed, Outbox};
-use guardian_core::problem::{Kind, Problem};
+use guardian_status::notification::{Absence, Observed, Outbox};
+use guardian_status::problem::{Kind, Problem};
 use jiff::Timestamp;
 use tokio::net::TcpListener;
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use guardian_cluster::mutex::Mutex;
-use guardian_core::notification::Reach;
+use guardian_status::notification::Reach;
 use tokio::time::sleep;
 
 use crate::plumbing::approve::submit_invalid_policy;

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 
 use guardian_cluster::clock::Clock;
-use guardian_core::exclusion::Operation;
-use guardian_core::ledger::{Exchange, ExchangeStage, Ledger, Load, Replacement, Replay, Shutdown, State};
+use guardian_ledger::exclusion::Operation;
+use guardian_ledger::{Exchange, ExchangeStage, Ledger, Load, Replacement, Replay, Shutdown, State};
 use guardian_objects::names;
 use guardian_testing::sim::Resource;
 use guardian_testing::{Api, Fault};
@@ -44,7 +44,7 @@ struct First {
 }
 
 fn open(state: &mut State, scenario: &str, hook: &str) {
-    let episode = guardian_core::ledger::Episode {
+    let episode = guardian_ledger::Episode {
         scenario: scenario.to_owned(),
         hook: hook.to_owned(),
         pod: "db-0".to_owned(),

@@ -2,11 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use guardian_core::lifecycle;
-use guardian_core::pinned::Pin;
-use guardian_core::policy::Selector;
-use guardian_core::switching::{Switch, usual_selector};
+use guardian_objects::pinned::Pin;
+use guardian_objects::switching::{Switch, usual_selector};
 use guardian_objects::{names, quantity};
+use guardian_policy::Selector;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{Namespace as CoreNamespace, Node as CoreNode, Service as CoreService};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget as CoreBudget;
@@ -158,8 +157,8 @@ impl Node {
     }
 
     /// As the core sees it.
-    pub fn observed(&self) -> lifecycle::Node {
-        lifecycle::Node {
+    pub fn observed(&self) -> guardian_lifecycle::Node {
+        guardian_lifecycle::Node {
             name: self.metadata.name.clone().unwrap_or_default(),
             boot: self.status.node_info.boot_id.clone(),
             silent_since: self.silent_since(),
@@ -185,14 +184,14 @@ impl Budget {
     }
 
     /// As the core sees it. `None` if it is neither the guardian's for this StatefulSet nor selects any of its pods.
-    pub fn observed(&self, set: &StatefulSet) -> Option<lifecycle::Budget> {
+    pub fn observed(&self, set: &StatefulSet) -> Option<guardian_lifecycle::Budget> {
         let (metadata, name) = (&self.metadata, self.metadata.name.clone()?);
         let is_marked = metadata.labels.as_ref().is_some_and(|labels| labels.contains_key(names::BUDGET));
-        let is_ours = is_marked && set.metadata.name.as_deref().is_some_and(|set| name == lifecycle::budget_name(set));
+        let is_ours = is_marked && set.metadata.name.as_deref().is_some_and(|set| name == guardian_lifecycle::budget_name(set));
         let selector = Selector::read(&self.spec.selector)?;
         let part = selector.about(&names::PER_POD);
         // Labels that differ between pods are ignored, because any pod may have the selected value at some time.
-        (is_ours || selector.without(&names::PER_POD).matches(set.template_labels())).then_some(lifecycle::Budget {
+        (is_ours || selector.without(&names::PER_POD).matches(set.template_labels())).then_some(guardian_lifecycle::Budget {
             name,
             uid: metadata.uid.clone()?,
             version: metadata.resource_version.clone()?,
@@ -227,13 +226,13 @@ impl Service {
     }
 
     /// As the core sees it for this StatefulSet.
-    pub fn observed(&self, set: &StatefulSet) -> Option<lifecycle::Service> {
+    pub fn observed(&self, set: &StatefulSet) -> Option<guardian_lifecycle::Service> {
         let (metadata, spec, name) = (&self.metadata, &self.spec, self.metadata.name.clone()?);
         let pod = |pin: Pin| pin.pod(set.metadata.name.as_deref().unwrap_or_default());
         let before = metadata.annotations.as_ref().and_then(|annotations| annotations.get(names::PINNED));
         let switch = metadata.annotations.as_ref().and_then(Switch::of);
         let selector = usual_selector(switch.as_ref(), spec.selector.clone());
-        Some(lifecycle::Service {
+        Some(guardian_lifecycle::Service {
             switch,
             pod: Pin::of(&selector).map(pod),
             moved_from: before.and_then(|annotation| Pin::parse(annotation)).map(pod),

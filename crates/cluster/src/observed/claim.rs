@@ -1,6 +1,7 @@
 //! PersistentVolumeClaims and their StorageClasses.
 
-use guardian_core::{capacity, lifecycle, succession};
+use guardian_admission::succession;
+use guardian_lifecycle::capacity;
 use guardian_objects::{names, quantity};
 use k8s_openapi::api::core::v1::PersistentVolumeClaim as CoreClaim;
 use k8s_openapi::api::storage::v1::StorageClass as CoreClass;
@@ -90,11 +91,11 @@ impl Claim {
     }
 
     /// As the core sees it.
-    pub fn observed(&self, set: &str) -> Option<lifecycle::Volume> {
+    pub fn observed(&self, set: &str) -> Option<guardian_lifecycle::Volume> {
         let metadata = &self.metadata;
         let mark = metadata.annotations.as_ref().and_then(|all| all.get(names::MEMBER));
         let seen_empty = metadata.annotations.as_ref().and_then(|all| all.get(names::SEEN_EMPTY));
-        Some(lifecycle::Volume {
+        Some(guardian_lifecycle::Volume {
             claim: metadata.name.clone()?,
             uid: metadata.uid.clone()?,
             created: metadata.creation_timestamp.as_ref()?.0,
@@ -118,9 +119,9 @@ impl Claim {
     }
 
     /// Its size, as the core sees it.
-    pub(super) fn disk(&self, volume: &str, ordinal: u32) -> Option<lifecycle::Disk> {
+    pub(super) fn disk(&self, volume: &str, ordinal: u32) -> Option<guardian_lifecycle::Disk> {
         let Self { metadata, spec, status } = self;
-        Some(lifecycle::Disk {
+        Some(guardian_lifecycle::Disk {
             claim: metadata.name.clone()?,
             uid: metadata.uid.clone()?,
             version: metadata.resource_version.clone().unwrap_or_default(),

@@ -1,7 +1,7 @@
 //! Reads the failure of an `init` or `preStop` hook from the termination message of a container.
 
-use guardian_core::reason;
-use guardian_core::stored_sentences::runner::{HookFailure, hook_failures};
+use guardian_ledger::stored_sentences::runner::{HookFailure, hook_failures};
+use guardian_policy::reason;
 use serde::{Deserialize as _, Deserializer};
 
 /// What a termination message says about a hook.

@@ -1,7 +1,7 @@
 //! What keeps a pod from starting, according to its status.
 
-use guardian_core::lifecycle::Pending;
-use guardian_core::pending::{Container, obstacle};
+use guardian_ledger::pending::{Container, obstacle};
+use guardian_lifecycle::Pending;
 use jiff::Timestamp;
 
 use super::{ContainerStatus, PodStatus};

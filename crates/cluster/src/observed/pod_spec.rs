@@ -1,8 +1,8 @@
 //! The `spec` of a pod. Of its volumes, only the paths of their mounts are kept, and whether each outlives the pod.
 
-use guardian_core::lifecycle::ContainerSpec;
-use guardian_core::persistence::Volumes;
+use guardian_lifecycle::ContainerSpec;
 use guardian_objects::{Mount, Volume};
+use guardian_recognition::persistence::Volumes;
 use serde::Deserialize;
 
 use super::starting::InitSpec;

@@ -4,11 +4,10 @@ use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::Arc;
 
-use guardian_core::lifecycle;
-use guardian_core::recognition::Footprint;
-use guardian_core::stop::{Owner, PreStop};
+use guardian_lifecycle::stop::Owner;
 use guardian_objects::gitops::GitOps;
 use guardian_objects::names;
+use guardian_recognition::{PreStop, SetIdentity};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::apps::v1::StatefulSet as CoreStatefulSet;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
@@ -29,7 +28,7 @@ pub struct StatefulSet {
     pub metadata: ObjectMeta,
     spec: SetSpec,
     status: SetStatus,
-    footprint: Arc<Footprint>,
+    identity: Arc<SetIdentity>,
     gitops: Option<GitOps>,
     pre_stop: PreStop,
 }
@@ -50,11 +49,11 @@ impl TryFrom<Value> for StatefulSet {
 
     fn try_from(set: Value) -> Result<Self, Self::Error> {
         let whole = guardian_objects::StatefulSet::from_json_ref(&set);
-        let footprint = Arc::new(Footprint::of(whole));
+        let identity = Arc::new(SetIdentity::of(whole));
         let gitops = whole.gitops();
-        let pre_stop = PreStop::of(whole);
+        let pre_stop = guardian_admission::guard_status::pre_stop(whole);
         let Fields { metadata, spec, status } = serde_json::from_value(set)?;
-        Ok(Self { metadata, spec, status, footprint, gitops, pre_stop })
+        Ok(Self { metadata, spec, status, identity, gitops, pre_stop })
     }
 }
 
@@ -181,8 +180,8 @@ impl StatefulSet {
     }
 
     /// Whose database it is, and on which PVCs.
-    pub const fn footprint(&self) -> &Arc<Footprint> {
-        &self.footprint
+    pub const fn identity(&self) -> &Arc<SetIdentity> {
+        &self.identity
     }
 
     /// Whether one of its pods is ready.
@@ -239,7 +238,10 @@ impl StatefulSet {
 
     /// The volumes of its pods by ordinal, if it has volumeClaimTemplates: of each, the first PVC, `<template>-<set>-<ordinal>`. `find` returns the PVC of a
     /// name.
-    pub fn volumes<C: Deref<Target = Claim>>(&self, find: impl Fn(&str) -> Option<C>) -> BTreeMap<u32, lifecycle::Volume> {
+    pub fn volumes<C: Deref<Target = Claim>>(
+        &self,
+        find: impl Fn(&str) -> Option<C>,
+    ) -> BTreeMap<u32, guardian_lifecycle::Volume> {
         let (Some(template), Some(set)) = (self.spec.volume_claim_templates.first(), &self.metadata.name) else {
             return BTreeMap::new();
         };
@@ -251,7 +253,7 @@ impl StatefulSet {
     }
 
     /// All PVCs of its pods. `find` returns the PVC of a name.
-    pub fn disks<C: Deref<Target = Claim>>(&self, find: impl Fn(&str) -> Option<C>) -> Vec<lifecycle::Disk> {
+    pub fn disks<C: Deref<Target = Claim>>(&self, find: impl Fn(&str) -> Option<C>) -> Vec<guardian_lifecycle::Disk> {
         let set = self.name_any();
         let volumes = self.spec.volume_claim_templates.iter().map(|template| &template.metadata.name);
         let all = volumes.flat_map(|volume| self.ordinals().map(move |ordinal| (volume, ordinal)));
@@ -272,7 +274,7 @@ impl StatefulSet {
     }
 
     /// A PVC that is only read, such as one with reference data, may well be full.
-    fn other_claims(&self) -> lifecycle::Mounts {
+    fn other_claims(&self) -> guardian_lifecycle::Mounts {
         let TemplateSpec { containers, claims } = &self.spec.template.spec;
         let is_overridden =
             |name: &String| self.spec.volume_claim_templates.iter().any(|template| template.metadata.name == *name);
@@ -280,24 +282,28 @@ impl StatefulSet {
         for name in claims.keys().filter(|name| !is_overridden(name)) {
             mounts.extend(containers.iter().filter_map(|container| {
                 let mount = container.volume_mounts.iter().find(|mount| mount.name == *name && !mount.read_only)?;
-                Some(lifecycle::Mount { container: container.name.clone(), volume: name.clone(), path: mount.mount_path.clone() })
+                Some(guardian_lifecycle::Mount {
+                    container: container.name.clone(),
+                    volume: name.clone(),
+                    path: mount.mount_path.clone(),
+                })
             }));
         }
-        lifecycle::Mounts(mounts)
+        guardian_lifecycle::Mounts(mounts)
     }
 
-    fn mounts(&self) -> lifecycle::Mounts {
+    fn mounts(&self) -> guardian_lifecycle::Mounts {
         let mounts = self.spec.volume_claim_templates.iter().flat_map(|template| {
             self.spec.template.spec.containers.iter().filter_map(move |container| {
                 let mount = container.volume_mounts.iter().find(|mount| mount.name == template.metadata.name)?;
-                Some(lifecycle::Mount {
+                Some(guardian_lifecycle::Mount {
                     container: container.name.clone(),
                     volume: mount.name.clone(),
                     path: mount.mount_path.clone(),
                 })
             })
         });
-        lifecycle::Mounts(mounts.collect())
+        guardian_lifecycle::Mounts(mounts.collect())
     }
 
     /// Whether it has these annotations, and none of those with `None`.
@@ -306,10 +312,10 @@ impl StatefulSet {
     }
 
     /// As the core sees it.
-    pub fn observed(&self, hold_of_namespace: Option<&str>) -> lifecycle::Set {
+    pub fn observed(&self, hold_of_namespace: Option<&str>) -> guardian_lifecycle::Set {
         let hold = self.annotations().get(names::HOLD).map(String::as_str).or(hold_of_namespace);
         let strategy = &self.spec.update_strategy;
-        lifecycle::Set {
+        guardian_lifecycle::Set {
             name: self.metadata.name.clone().unwrap_or_default(),
             uid: self.metadata.uid.clone().unwrap_or_default(),
             created: self.metadata.creation_timestamp.as_ref().map_or(Timestamp::UNIX_EPOCH, |time| time.0),

@@ -1,7 +1,7 @@
 //! Pods that start, and whose `init` waits for what only the controller knows.
 
-use guardian_core::lifecycle::Container;
 use guardian_hook::protocol::{FOREVER, GATE, IF_EMPTY};
+use guardian_lifecycle::Container;
 use guardian_objects::names;
 use jiff::Timestamp;
 use serde::Deserialize;

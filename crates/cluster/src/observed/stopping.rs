@@ -1,6 +1,6 @@
 //! Pods that stop, and whose `preStop` may wait to be told why.
 
-use guardian_core::stop::Leaving;
+use guardian_lifecycle::stop::Leaving;
 
 use super::Pod;
 use crate::set_key::SetKey;

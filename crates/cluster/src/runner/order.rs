@@ -1,8 +1,8 @@
 //! What the runner in a pod is asked for.
 
-use guardian_core::copied_runners::RunnerPlace;
-use guardian_core::ledger::VolumeSnapshot;
 use guardian_hook::protocol::{Collect, Collected, Program, Request};
+use guardian_ledger::VolumeSnapshot;
+use guardian_ledger::copied_runners::RunnerPlace;
 
 /// One run of a command in a pod.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,7 +26,7 @@ pub struct Order {
 pub enum HeldFor {
     /// VolumeSnapshots, until they are taken.
     Snapshots(Box<Snapshots>),
-    /// A rule, until it [thaws](guardian_core::lifecycle::thaws).
+    /// A rule, until it [thaws](guardian_lifecycle::thaws).
     Rule {
         /// Line of the command's output that means that it holds.
         ready: Option<String>,

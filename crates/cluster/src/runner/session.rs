@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use futures::FutureExt as _;
 use futures::future::{BoxFuture, Shared};
-use guardian_core::policy::MAX_METRICS;
-use guardian_core::{lifecycle, metric};
 use guardian_hook::protocol::{Collected, MAX_COMPLAINT, MAX_OUTCOME, MAX_PROBES, NO_SUCH_COMMAND, Outcome, RunResult, Streamed};
+use guardian_lifecycle::metric;
 use guardian_objects::names;
+use guardian_policy::MAX_METRICS;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Status;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _, DuplexStream};
 use tokio::sync::Semaphore;
@@ -242,7 +242,7 @@ impl RunnerOutput {
         // The runner reports the usage last. The API server also reports a success if it has lost the kubelet.
         let is_whole = lines.iter().any(|line| matches!(line, Collected::Usage(_)));
         match refusal {
-            Some(why) => Err(ExecError::Refused(lifecycle::refusal(why))),
+            Some(why) => Err(ExecError::Refused(guardian_lifecycle::refusal(why))),
             None if !is_whole && self.status.status.as_deref() == Some("Success") => Err(ExecError::Cut),
             None if !lines.is_empty() => Ok(()),
             None if self.is_missing() || self.has_vanished() => Err(ExecError::NoRunner),

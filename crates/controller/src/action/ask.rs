@@ -6,11 +6,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use guardian_cluster::run_hook::identity;
-use guardian_core::ledger::State;
-use guardian_core::lifecycle::{Observed, Pod, members, stop_begins};
-use guardian_core::policy::{Collect, Condition, Policy, Probe, Program, Rule};
 use guardian_hook::protocol::MEMBERS;
+use guardian_ledger::State;
+use guardian_lifecycle::{Observed, Pod, members, stop_begins};
 use guardian_objects::names;
+use guardian_policy::{Collect, Condition, Policy, Probe, Program, Rule};
 use jiff::Timestamp;
 
 use crate::collect::{Container, ContainerQueries, Query, address};

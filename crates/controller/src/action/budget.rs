@@ -1,9 +1,9 @@
 //! Creates, changes or deletes the PodDisruptionBudget of a StatefulSet.
 
 use guardian_cluster::{ApiError, call, if_unchanged};
-use guardian_core::lifecycle::{Budget, BudgetChange, Limit, Observed, budget_name};
-use guardian_core::policy::Requirement;
+use guardian_lifecycle::{Budget, BudgetChange, Limit, Observed, budget_name};
 use guardian_objects::{LabelSelector, names};
+use guardian_policy::Requirement;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::api::{Patch, PatchParams, PostParams};
 use kube::{Api, Client};

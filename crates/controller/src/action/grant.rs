@@ -1,7 +1,7 @@
 //! The ConfigMap that says which StatefulSet of a group has the turn.
 
 use guardian_cluster::{ApiError, call, if_unchanged};
-use guardian_core::lifecycle::{Grant, GrantChange, Observed};
+use guardian_lifecycle::{Grant, GrantChange, Observed};
 use guardian_objects::{entries, metadata};
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference};

@@ -1,7 +1,7 @@
 //! Changes to the Leases of evictions and scale-ins that wait.
 
 use guardian_cluster::{ApiError, call, if_unchanged};
-use guardian_core::lifecycle::HandOver;
+use guardian_lifecycle::HandOver;
 use guardian_objects::names;
 use k8s_openapi::api::coordination::v1::Lease;
 use kube::api::PostParams;

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use guardian_cluster::{ApiError, call, if_unchanged};
-use guardian_core::ledger::Resize;
-use guardian_core::lifecycle::{Relabel, STOP_GRACE, Serve};
-use guardian_core::policy::Resource;
+use guardian_ledger::Resize;
+use guardian_lifecycle::{Relabel, STOP_GRACE, Serve};
 use guardian_objects::{names, quantity};
+use guardian_policy::Resource;
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::api::policy::v1::Eviction;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{DeleteOptions, Preconditions};

@@ -1,9 +1,8 @@
 //! What a refused change means: whether it is tried again and when, and what users are told meanwhile.
 
-use guardian_cluster::ApiError;
-use guardian_cluster::errors;
-use guardian_core::lifecycle::Held;
-use guardian_core::reason;
+use guardian_cluster::{ApiError, errors};
+use guardian_ledger::ReportedWait;
+use guardian_policy::reason;
 use jiff::SignedDuration;
 
 /// Pause after a refusal that lasts until a person or a budget changes something.
@@ -26,19 +25,19 @@ pub(super) fn has_two_budgets(error: &ApiError) -> bool {
 }
 
 /// The hold for an error. `None` if it shows that the known state is out of date, which the watch will correct.
-pub(super) fn held(scenario: &'static str, error: &ApiError) -> Option<Held> {
+pub(super) fn held(scenario: &'static str, error: &ApiError) -> Option<ReportedWait> {
     let reason = match error.code() {
-        _ if has_two_budgets(error) => reason::Hold::TwoBudgets,
+        _ if has_two_budgets(error) => reason::WaitReason::TwoBudgets,
         Some(404 | 409 | 422) => return None,
-        Some(403) => reason::Hold::Forbidden,
-        Some(429) => reason::Hold::Budget,
-        _ => reason::Hold::ApiUnavailable,
+        Some(403) => reason::WaitReason::Forbidden,
+        Some(429) => reason::WaitReason::Budget,
+        _ => reason::WaitReason::ApiUnavailable,
     };
-    Some(Held { scenario, reason, why: errors::chain(error) })
+    Some(ReportedWait { scenario, reason, why: errors::chain(error) })
 }
 
 /// The hold for a PVC whose request could not be raised, for example because of its StorageClass or a quota.
-pub(super) fn of_expansion(claim: &str, error: &ApiError) -> Option<Held> {
+pub(super) fn of_expansion(claim: &str, error: &ApiError) -> Option<ReportedWait> {
     let scenario = "resize";
     let Some(status) = error.status().filter(|status| matches!(status.code, 403 | 422)) else { return held(scenario, error) };
     // These words are from the admission plugin PersistentVolumeClaimResize.
@@ -49,7 +48,7 @@ pub(super) fn of_expansion(claim: &str, error: &ApiError) -> Option<Held> {
     } else {
         &status.message
     };
-    Some(Held { scenario, reason: reason::Hold::VolumeCannotGrow, why: format!("PVC {claim} cannot grow: {why}") })
+    Some(ReportedWait { scenario, reason: reason::WaitReason::VolumeCannotGrow, why: format!("PVC {claim} cannot grow: {why}") })
 }
 
 /// The API server's message if trying again would be useless, because it does not know the subresource or does not allow the change. `None`
@@ -72,9 +71,9 @@ mod tests {
     fn an_eviction_that_two_budgets_make_impossible_is_no_failure_of_the_api_server() {
         let two = "This pod has more than one PodDisruptionBudget, which the eviction subresource does not support.";
         for (code, message, reason) in [
-            (500, two, reason::Hold::TwoBudgets),
-            (500, "etcdserver: request timed out", reason::Hold::ApiUnavailable),
-            (429, "Cannot evict pod as it would violate the pod's disruption budget.", reason::Hold::Budget),
+            (500, two, reason::WaitReason::TwoBudgets),
+            (500, "etcdserver: request timed out", reason::WaitReason::ApiUnavailable),
+            (429, "Cannot evict pod as it would violate the pod's disruption budget.", reason::WaitReason::Budget),
         ] {
             let source = kube::Error::Api(Box::new(Status::failure(message, "").with_code(code)));
             let held = held("recreate", &ApiError::Failed { what: "evict the pod".into(), source });

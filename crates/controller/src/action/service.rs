@@ -1,10 +1,9 @@
 //! Changes the selector of a Service: adds or removes the label `serving`, and exchanges a pod for a role or a role for a pod.
 
-use guardian_cluster::managers;
-use guardian_cluster::{ApiError, call};
-use guardian_core::lifecycle::{Observed, Repin, Reselect, Service as ObservedService, SwitchChange};
-use guardian_core::pinned::{self, Selector};
+use guardian_cluster::{ApiError, call, managers};
+use guardian_lifecycle::{Observed, Repin, Reselect, Service as ObservedService, SwitchChange};
 use guardian_objects::names;
+use guardian_objects::pinned::{self, Selector};
 use k8s_openapi::api::core::v1::Service;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::api::{ListParams, Patch, PatchParams};

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use guardian_cluster::marks;
-use guardian_cluster::{ApiError, call};
-use guardian_core::lifecycle::{Disk, Observed, Volume};
+use guardian_cluster::{ApiError, call, marks};
+use guardian_lifecycle::{Disk, Observed, Volume};
 use guardian_objects::quantity;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::coordination::v1::Lease;

@@ -4,15 +4,13 @@
 
 use std::collections::BTreeSet;
 
-use guardian_cluster::errors;
 use guardian_cluster::set_key::SetKey;
-use guardian_cluster::snapshot::SnapshotFields;
-use guardian_cluster::snapshot::volume_snapshots;
-use guardian_cluster::{ApiError, call};
-use guardian_core::ledger::{Snapshot, State};
-use guardian_core::lifecycle::snapshot::stored::{self, Stored};
-use guardian_core::policy::Policy;
+use guardian_cluster::snapshot::{SnapshotFields, volume_snapshots};
+use guardian_cluster::{ApiError, call, errors};
+use guardian_ledger::{Snapshot, State};
+use guardian_lifecycle::snapshot::stored::{self, Stored};
 use guardian_objects::names;
+use guardian_policy::Policy;
 use jiff::Timestamp;
 use kube::api::{DeleteParams, DynamicObject, ListParams, Patch, PatchParams};
 use kube::{Api, Client, ResourceExt as _};

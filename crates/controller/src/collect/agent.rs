@@ -8,12 +8,12 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use guardian_cluster::runner::{Exec, ExecError, OnAnswer, Queries};
-use guardian_core::policy::{Program, digest};
 use guardian_hook::protocol::{
     AGENDA, AGENT_PORT, Agenda, Collect, Collected, Family, MAX_ANSWER, MAX_PUT, PROTOCOL, PUT_CONTENT, Probe, Repeated,
     RunResult, Working,
 };
 use guardian_objects::names;
+use guardian_policy::{Program, digest};
 use tokio::time::sleep;
 
 use super::query::{ContainerQueries, Query};
@@ -151,7 +151,7 @@ async fn put(exec: &dyn Exec, agent: &Agent, queries: &Queries) -> Result<(), Ex
             written = match sample.result {
                 RunResult::Exited { code: 0 } => Ok(()),
                 _ => Err(ExecError::NotTaken(
-                    guardian_core::probe::output(&sample).err().map(|failure| failure.why).unwrap_or_default(),
+                    guardian_policy::probe::output(&sample).err().map(|failure| failure.why).unwrap_or_default(),
                 )),
             };
         }

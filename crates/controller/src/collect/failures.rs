@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use guardian_cluster::mutex::Mutex;
 use guardian_cluster::set_key::SetKey;
-use guardian_core::authoring::Format;
-use guardian_core::lifecycle::Pod;
-use guardian_core::metric;
-use guardian_core::probe::{self, End, Failure};
 use guardian_hook::protocol::Sample;
+use guardian_ledger::Inspected;
+use guardian_lifecycle::Identity;
+use guardian_lifecycle::{Pod, metric};
+use guardian_policy::probe::{self, End, Failure};
 
 use super::query::{Container, ContainerQueries, Query};
 use super::queue::Key;
@@ -101,15 +101,15 @@ const fn is_counted(query: &Query) -> bool {
 }
 
 fn failure_of(query: &Query, sample: &Sample) -> Option<Failure> {
-    let format = match query {
+    let fault_of: fn(&str) -> Option<String> = match query {
         Query::Metric(metric) => return metric::judge(metric, sample).err(),
         Query::Writes(_) => return probe::output(sample).err().filter(|failure| failure.end == End::NotStarted),
-        Query::Identity(_) => Format::Identity,
-        Query::Inspect(_) => Format::Inspection,
+        Query::Identity(_) => Identity::fault,
+        Query::Inspect(_) => Inspected::fault,
         _ => return probe::output(sample).err(),
     };
     match probe::output(sample) {
-        Ok(output) => format.fault(output).map(|fault| Failure { end: End::Malformed, why: format!("is refused: {fault}") }),
+        Ok(output) => fault_of(output).map(|fault| Failure { end: End::Malformed, why: format!("is refused: {fault}") }),
         Err(failure) => Some(failure),
     }
 }

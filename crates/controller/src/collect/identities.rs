@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use guardian_cluster::clock::Clock;
 use guardian_cluster::mutex::Mutex;
 use guardian_cluster::set_key::SetKey;
-use guardian_core::lifecycle::{Identity, IdentityReport, Pod};
-use guardian_core::probe::{self, Failure};
 use guardian_hook::protocol::Sample;
+use guardian_lifecycle::{Identity, IdentityReport, Pod};
+use guardian_policy::probe::{self, Failure};
 
 use super::query::{Container, ContainerQueries, Query};
 
@@ -87,7 +87,6 @@ impl Identities {
 
 #[cfg(test)]
 mod tests {
-    use guardian_core::lifecycle;
     use jiff::Timestamp;
 
     use super::*;
@@ -100,7 +99,7 @@ mod tests {
         identities.pods.lock().insert(set.clone(), BTreeMap::from([("uid".into(), asked)]));
         for (server, sidecar, is_kept) in [("a", "x", true), ("a", "y", true), ("b", "y", false), ("b", "y", false)] {
             let status = |(name, id): (&str, &str)| {
-                (name.to_owned(), lifecycle::Container { id: id.into(), ..lifecycle::Container::default() })
+                (name.to_owned(), guardian_lifecycle::Container { id: id.into(), ..guardian_lifecycle::Container::default() })
             };
             let containers = [("redis", server), ("exporter", sidecar)].map(status).into();
             let pods = BTreeMap::from([(0, Pod { uid: "uid".into(), containers, ..Pod::default() })]);

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use guardian_cluster::mutex::Mutex;
 use guardian_cluster::set_key::SetKey;
-use guardian_core::lifecycle::{Inspected, Pod};
-use guardian_core::probe::{self, Failure};
 use guardian_hook::protocol::{RunResult, Sample};
+use guardian_ledger::Inspected;
+use guardian_lifecycle::Pod;
+use guardian_policy::probe::{self, Failure};
 
 use super::query::{Container, ContainerQueries, Query};
 

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use guardian_cluster::mutex::Mutex;
 use guardian_cluster::set_key::SetKey;
-use guardian_core::probe::{End, Failure, output};
 use guardian_hook::protocol::{MEMBERS, PUT_TAKES, RunResult, Sample};
+use guardian_policy::probe::{End, Failure, output};
 
 use super::query::{Container, ContainerQueries, Query};
 

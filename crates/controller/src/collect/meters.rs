@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use guardian_cluster::clock::Clock;
 use guardian_cluster::mutex::Mutex;
 use guardian_cluster::set_key::SetKey;
-use guardian_core::capacity::{Meter, Metered};
-use guardian_core::ledger::Reserve;
-use guardian_core::lifecycle::{Mount, Pod};
-use guardian_core::probe::{self, Failure};
 use guardian_hook::protocol::{FileSystem, Sample, Usage};
+use guardian_ledger::Reserve;
+use guardian_lifecycle::capacity::{Meter, Metered};
+use guardian_lifecycle::{Mount, Pod};
+use guardian_policy::probe::{self, Failure};
 
 use super::query::{Container, ContainerQueries};
 use super::queue::Key;

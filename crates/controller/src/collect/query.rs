@@ -5,11 +5,10 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use guardian_core::copied_runners::RunnerPlace;
-use guardian_core::lifecycle::Mount;
-use guardian_core::metric;
-use guardian_core::policy::{Metric, Monitor, Poll, Probe, Role};
 use guardian_hook::protocol;
+use guardian_ledger::copied_runners::RunnerPlace;
+use guardian_lifecycle::{Mount, metric};
+use guardian_policy::{Metric, Monitor, Poll, Probe, Role};
 
 /// A container of a pod.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

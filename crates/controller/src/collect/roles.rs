@@ -6,10 +6,9 @@ use std::time::Duration;
 use guardian_cluster::clock::Clock;
 use guardian_cluster::mutex::Mutex;
 use guardian_cluster::set_key::SetKey;
-use guardian_core::lifecycle;
-use guardian_core::probe::{End, Failure};
-use guardian_core::role::{self, Claim, Fault, RoleReport, Silence};
 use guardian_hook::protocol::{RunResult, Sample};
+use guardian_policy::probe::{End, Failure};
+use guardian_policy::role::{self, Claim, Fault, RoleReport, Silence};
 use jiff::Timestamp;
 use prometheus::IntCounterVec;
 
@@ -53,14 +52,14 @@ impl Roles {
     }
 
     /// The answers of these pods of a StatefulSet, by ordinal.
-    pub(crate) fn of(&self, set: &SetKey, pods: &BTreeMap<u32, lifecycle::Pod>) -> BTreeMap<u32, RoleReport> {
+    pub(crate) fn of(&self, set: &SetKey, pods: &BTreeMap<u32, guardian_lifecycle::Pod>) -> BTreeMap<u32, RoleReport> {
         let all = self.reports.lock();
         let Some(reports) = all.get(set) else { return BTreeMap::new() };
         pods.iter().filter_map(|(ordinal, pod)| Some((*ordinal, reports.get(&pod.uid)?.clone()))).collect()
     }
 
     /// The roles that a pod of this StatefulSet had before and none has now, with the time since when.
-    pub(crate) fn vacant(&self, set: &SetKey, pods: &BTreeMap<u32, lifecycle::Pod>) -> BTreeMap<String, Timestamp> {
+    pub(crate) fn vacant(&self, set: &SetKey, pods: &BTreeMap<u32, guardian_lifecycle::Pod>) -> BTreeMap<String, Timestamp> {
         if !self.reports.lock().contains_key(set) {
             return BTreeMap::new();
         }

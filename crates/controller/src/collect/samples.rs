@@ -7,11 +7,11 @@ use std::time::Duration;
 use guardian_cluster::clock::Clock;
 use guardian_cluster::mutex::Mutex;
 use guardian_cluster::set_key::SetKey;
-use guardian_core::lifecycle::{Gauge, Measured, Pod, rule_key};
-use guardian_core::metric::{Place, Served, Wanted, judge, windows};
-use guardian_core::policy::{Condition, Metric, Policy};
-use guardian_core::probe::Failure;
 use guardian_hook::protocol::{Sample, Usage};
+use guardian_lifecycle::metric::{Place, Served, Wanted, judge, windows};
+use guardian_lifecycle::{Gauge, Measured, Pod, rule_key};
+use guardian_policy::probe::Failure;
+use guardian_policy::{Condition, Metric, Policy};
 use jiff::Timestamp;
 
 use super::query::{Container, ContainerQueries, Query};

@@ -3,12 +3,10 @@ use std::net::SocketAddr;
 
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
-use guardian_cluster::runner::Order;
-use guardian_cluster::runner::{Installation, Installed, Removal};
-use guardian_cluster::runner::{OnAnswer, Queries};
-use guardian_core::policy::{Metric, MetricKind, Monitor, Poll, Probe, Role};
-use guardian_core::role::{Fault, RoleReport};
+use guardian_cluster::runner::{Installation, Installed, OnAnswer, Order, Queries, Removal};
 use guardian_hook::protocol::{Outcome, Program, RunResult, Tail};
+use guardian_policy::role::{Fault, RoleReport};
+use guardian_policy::{Metric, MetricKind, Monitor, Poll, Probe, Role};
 use prometheus::Registry;
 
 use super::queue::AT_ONCE_PER_NAMESPACE;
@@ -527,14 +525,14 @@ async fn questions_that_do_not_fit_into_one_request_come_in_several() {
 }
 
 /// A pod as the core sees it. Only its UID matters.
-fn pod_of(uid: &str) -> guardian_core::lifecycle::Pod {
-    guardian_core::lifecycle::Pod {
+fn pod_of(uid: &str) -> guardian_lifecycle::Pod {
+    guardian_lifecycle::Pod {
         name: uid.to_owned(),
         uid: uid.to_owned(),
         version: "1".into(),
         ready: true,
         first_container: "redis".to_owned(),
-        ..guardian_core::lifecycle::Pod::default()
+        ..guardian_lifecycle::Pod::default()
     }
 }
 

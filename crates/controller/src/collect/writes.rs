@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use guardian_cluster::clock::Clock;
 use guardian_cluster::mutex::Mutex;
 use guardian_cluster::set_key::SetKey;
-use guardian_core::lifecycle::{WriteReport, WriteResult};
-use guardian_core::policy::Policy;
-use guardian_core::probe::Failure;
 use guardian_hook::protocol::Sample;
+use guardian_lifecycle::{WriteReport, WriteResult};
+use guardian_policy::Policy;
+use guardian_policy::probe::Failure;
 
 use super::query::{Container, ContainerQueries, Query};
 use super::roles::before;

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use futures::{StreamExt as _, stream};
 use guardian_cluster::errors;
-use guardian_core::capacity::LastWords;
-use guardian_core::lifecycle::{Observed, Pod};
-use guardian_core::policy::Policy;
+use guardian_lifecycle::capacity::LastWords;
+use guardian_lifecycle::{Observed, Pod};
+use guardian_policy::Policy;
 use k8s_openapi::api::core::v1::Pod as CorePod;
 use kube::Api;
 use kube::api::LogParams;

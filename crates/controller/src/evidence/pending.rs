@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use futures::{StreamExt as _, stream};
 use guardian_cluster::{errors, event};
-use guardian_core::lifecycle::{Observed, READ_AGAIN};
-use guardian_core::pending::complaint;
+use guardian_ledger::pending::complaint;
+use guardian_lifecycle::{Observed, READ_AGAIN};
 use jiff::Timestamp;
 use tokio::time::timeout;
 

@@ -3,7 +3,7 @@
 //! A kubelet sends at most 25 Events of each type (`Normal`, `Warning`) about a pod, and then one every five minutes (client-go,
 //! `EventSourceObjectSpamFilter`). So a missing Event means something only while others of its type arrive.
 
-use guardian_core::lifecycle::Container;
+use guardian_lifecycle::Container;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Event;
 
@@ -59,7 +59,7 @@ fn last(event: &Event) -> Option<Timestamp> {
 
 #[cfg(test)]
 mod tests {
-    use guardian_core::lifecycle::Terminated;
+    use guardian_lifecycle::Terminated;
     use serde_json::json;
 
     use super::*;

@@ -5,10 +5,9 @@
 
 use std::collections::BTreeSet;
 
-use guardian_cluster::errors;
 use guardian_cluster::snapshot::SnapshotFields;
-use guardian_cluster::{ApiError, call};
-use guardian_core::ledger::VolumeSnapshot;
+use guardian_cluster::{ApiError, call, errors};
+use guardian_ledger::VolumeSnapshot;
 use guardian_objects::names;
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{APIGroup, GroupVersionForDiscovery};

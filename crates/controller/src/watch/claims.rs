@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
+use guardian_admission::succession::{Claim, Surroundings};
 use guardian_cluster::observed::StatefulSet;
 use guardian_cluster::set_key::SetKey;
-use guardian_core::succession::{Claim, Surroundings};
 use guardian_objects::names;
 use kube::ResourceExt as _;
 use kube::api::ObjectMeta;
@@ -30,7 +30,7 @@ impl Cluster {
         let (sets, claims) = (self.sets.state(), self.claims.state());
         let claims = claims.iter().filter(|claim| is_here(&claim.metadata));
         Surroundings {
-            sets: sets.iter().filter(|other| is_here(&other.metadata)).map(|other| Arc::clone(other.footprint())).collect(),
+            sets: sets.iter().filter(|other| is_here(&other.metadata)).map(|other| Arc::clone(other.identity())).collect(),
             claims: claims.filter_map(|claim| Some((claim.name_any(), claim.lasting()?))).collect(),
             ..Surroundings::default()
         }

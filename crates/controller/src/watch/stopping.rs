@@ -9,7 +9,7 @@ use guardian_cluster::guard::Guard;
 use guardian_cluster::observed::{Node, Starting, Stopping};
 use guardian_cluster::set_key::SetKey;
 use guardian_cluster::watch::WATCH_TIMEOUT;
-use guardian_core::lifecycle::Observed;
+use guardian_lifecycle::Observed;
 use k8s_openapi::api::core::v1::Event as CoreEvent;
 use kube::api::{ListParams, WatchEvent, WatchParams};
 use kube::runtime::reflector::ObjectRef;

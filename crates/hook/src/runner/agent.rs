@@ -26,8 +26,8 @@ use super::cgroup;
 use super::clock::{monotonic_ms, timespec};
 use super::environment::Environment;
 use super::files::{Watch, errno_in_words, read_whole};
+use super::folder::{Pod, RunnerFolder};
 use super::fork::leave_on_signals;
-use super::home::{Home, Pod};
 use super::process::reap_strays;
 use super::signals::catch_signals;
 use super::stdio::complain;
@@ -48,20 +48,20 @@ const LOOK_MS: u64 = 1_000;
 const REST_MS: u64 = 60_000;
 
 /// Runs until a signal ends it. `GUARDIAN_AGENT_PORT` sets another port for tests, 0 for any free one.
-pub(super) fn agent(home: &Home, env: &Environment) -> u8 {
+pub(super) fn agent(folder: &RunnerFolder, env: &Environment) -> u8 {
     catch_signals();
     leave_on_signals();
     let limit = cgroup::usage(env).memory_limit_bytes;
     // A command that uses too much memory must fail before the kernel kills everything in the container.
     let memory = limit.map_or(MAX_PROBE_MEMORY, |limit| (limit / 2).min(MAX_PROBE_MEMORY));
     let mut agent = Agent {
-        home,
+        folder,
         env,
         memory,
         port: port(env),
         pod: None,
         schedule: Schedule::default(),
-        watch: Watch::on(home.directory()),
+        watch: Watch::on(folder.directory()),
         listener: None,
         connections: Vec::new(),
         complaint: None,
@@ -78,7 +78,7 @@ fn port(env: &Environment) -> u16 {
 }
 
 struct Agent<'a> {
-    home: &'a Home,
+    folder: &'a RunnerFolder,
     env: &'a Environment,
     /// Maximum bytes of memory that a command's processes may each allocate.
     memory: u64,
@@ -105,7 +105,7 @@ impl Agent<'_> {
         reap_strays();
         self.schedule.read_answers(now);
         if let Some(pod) = &self.pod {
-            self.schedule.start_due(self.home, pod, self.env, self.memory, now);
+            self.schedule.start_due(self.folder, pod, self.env, self.memory, now);
         }
         self.accept(now);
         let (schedule, pod) = (&self.schedule, self.pod.as_ref());
@@ -142,9 +142,9 @@ impl Agent<'_> {
 
     fn read(&mut self) -> Result<(), String> {
         if self.pod.is_none() {
-            self.pod = Some(self.home.pod().map_err(|e| e.to_string())?);
+            self.pod = Some(self.folder.pod().map_err(|e| e.to_string())?);
         }
-        let bytes = match read_whole(&self.home.file(AGENDA), MAX_PUT) {
+        let bytes = match read_whole(&self.folder.file(AGENDA), MAX_PUT) {
             Ok(bytes) => bytes,
             // There is no agenda yet.
             Err(e) if e.errno == Errno::NOENT => return Ok(()),

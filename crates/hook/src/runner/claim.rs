@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::clock::{monotonic_ms, realtime_ms};
 use super::files::{Draft, Durability, FileError, READABLE, Watch, read_whole, sync_directory};
-use super::home::{Home, RUNS};
+use super::folder::{RUNS, RunnerFolder};
 use super::process::is_orphaned;
 use crate::protocol::{MAX_OUTCOME, MAX_REQUEST, MAX_TIMEOUT_MS};
 
@@ -57,19 +57,19 @@ pub(super) struct ClaimContent {
 }
 
 /// The content of a claim; `None` if it does not exist or cannot be read.
-pub(super) fn note(home: &Home, run_id: &str) -> Option<ClaimContent> {
+pub(super) fn note(folder: &RunnerFolder, run_id: &str) -> Option<ClaimContent> {
     // The name of the hook is limited only by the size of the request.
-    serde_json::from_slice(&read_whole(&home.claim(run_id), MAX_REQUEST).ok()?).ok()
+    serde_json::from_slice(&read_whole(&folder.claim(run_id), MAX_REQUEST).ok()?).ok()
 }
 
 /// Whether an id is claimed.
-pub(super) fn is_claimed(home: &Home, run_id: &str) -> bool {
-    stat(home.claim(run_id)).is_ok()
+pub(super) fn is_claimed(folder: &RunnerFolder, run_id: &str) -> bool {
+    stat(folder.claim(run_id)).is_ok()
 }
 
 /// Claims an id.
-pub(super) fn claim(home: &Home, run_id: &str, content: &[u8], durability: Durability) -> Result<Claim, FileError> {
-    let path = home.claim(run_id);
+pub(super) fn claim(folder: &RunnerFolder, run_id: &str, content: &[u8], durability: Durability) -> Result<Claim, FileError> {
+    let path = folder.claim(run_id);
     let draft = Draft::new(&path, READABLE)?;
     flock(draft.file(), FlockOperation::NonBlockingLockExclusive).map_err(FileError::at(&path))?;
     draft.write(content)?;
@@ -89,12 +89,12 @@ pub(super) fn claim(home: &Home, run_id: &str, content: &[u8], durability: Durab
 }
 
 /// Waits for the outcome of a claimed id, until `end` at the latest (monotonic milliseconds).
-pub(super) fn attach(home: &Home, run_id: &str, end: u64) -> Earlier {
-    let watch = Watch::on(&home.file(RUNS));
+pub(super) fn attach(folder: &RunnerFolder, run_id: &str, end: u64) -> Earlier {
+    let watch = Watch::on(&folder.file(RUNS));
     loop {
         // The order matters: the outcome is written before the lock is released.
-        let abandoned = is_abandoned(&home.claim(run_id));
-        if let Ok(outcome) = read_whole(&home.outcome(run_id), MAX_OUTCOME) {
+        let abandoned = is_abandoned(&folder.claim(run_id));
+        if let Ok(outcome) = read_whole(&folder.outcome(run_id), MAX_OUTCOME) {
             return Earlier::Outcome(outcome);
         }
         if abandoned {
@@ -108,11 +108,11 @@ pub(super) fn attach(home: &Home, run_id: &str, end: u64) -> Earlier {
 }
 
 /// Waits for the end of every run of this hook that is in progress.
-pub(super) fn await_runs_of(home: &Home, hook: &str) {
+pub(super) fn await_runs_of(folder: &RunnerFolder, hook: &str) {
     let end = monotonic_ms() + MAX_TIMEOUT_MS;
-    let runs = list(home).unwrap_or_default();
-    let these = runs.keys().filter(|run_id| note(home, run_id).is_some_and(|note| note.hook == hook));
-    these.for_each(|run_id| drop(attach(home, run_id, end)));
+    let runs = list(folder).unwrap_or_default();
+    let these = runs.keys().filter(|run_id| note(folder, run_id).is_some_and(|note| note.hook == hook));
+    these.for_each(|run_id| drop(attach(folder, run_id, end)));
 }
 
 /// Whether no runner holds the lock. A claim that cannot be opened has been deleted.
@@ -125,15 +125,15 @@ fn is_abandoned(path: &str) -> bool {
 }
 
 /// Deletes all but the newest [`REMEMBERED`] ids, but never one that is running. Files of other users stay.
-pub(super) fn forget_old(home: &Home) {
-    let Some(runs) = list(home) else { return };
+pub(super) fn forget_old(folder: &RunnerFolder) {
+    let Some(runs) = list(folder) else { return };
     let mut by_age: Vec<_> = runs.into_iter().map(|(id, newest)| (newest, id)).collect();
     by_age.sort();
     let surplus = by_age.len().saturating_sub(REMEMBERED);
     for (_, id) in by_age.iter().take(surplus) {
-        if is_abandoned(&home.claim(id)) {
+        if is_abandoned(&folder.claim(id)) {
             // Delete the claim last: without it, the id could be claimed again.
-            for path in [home.run_script(id), home.undo_script(id), home.outcome(id), home.claim(id)] {
+            for path in [folder.run_script(id), folder.undo_script(id), folder.outcome(id), folder.claim(id)] {
                 let _ = unlink(path);
             }
         }
@@ -141,8 +141,8 @@ pub(super) fn forget_old(home: &Home) {
 }
 
 /// All ids that have files, with the modification time of the newest one (seconds since 1970). Also deletes old drafts.
-fn list(home: &Home) -> Option<BTreeMap<String, i64>> {
-    let dir = home.file(RUNS);
+fn list(folder: &RunnerFolder) -> Option<BTreeMap<String, i64>> {
+    let dir = folder.file(RUNS);
     let fd = open(dir.as_str(), OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC, Mode::empty()).ok()?;
     let now = i64::try_from(realtime_ms() / 1000).unwrap_or(i64::MAX);
     let mut runs = BTreeMap::new();

@@ -10,8 +10,8 @@ use super::container_start::ContainerStart;
 use super::daemons::{AtRunnerEnd, outlive};
 use super::environment::{self, Environment};
 use super::files::nanos;
+use super::folder::{CLOSED, RunnerFolder, START, STOP};
 use super::free_memory::FreeMemory;
-use super::home::{CLOSED, Home, START, STOP};
 use super::monitor::Monitoring;
 use super::request::receive;
 use super::run::{execute, start_or_attach};
@@ -22,41 +22,41 @@ use super::{cgroup, disk, facts};
 use crate::protocol::{Collect, Collected, MAX_COMPLAINT, MAX_PROBE_MEMORY, Probe, Refusal, RunResult, Sample};
 
 /// Answers requests on standard output until no more come or the client is gone. The exit status is 0 whenever there was an answer.
-pub(super) fn collect(home: &Home, env: &Environment) -> u8 {
+pub(super) fn collect(folder: &RunnerFolder, env: &Environment) -> u8 {
     // If the reader of the answer is gone, the runner must not be killed by a signal and leave a process behind.
     catch_signals();
-    outlive(AtRunnerEnd::Stop, || answer_all(home, env))
+    outlive(AtRunnerEnd::Stop, || answer_all(folder, env))
 }
 
-fn answer_all(home: &Home, env: &Environment) -> u8 {
+fn answer_all(folder: &RunnerFolder, env: &Environment) -> u8 {
     let mut monitoring = Monitoring::default();
     loop {
-        match requested(home, env) {
+        match requested(folder, env) {
             Err(why) => {
                 stdio::print(&line(&Collected::Refused { why }));
                 return 0;
             }
             Ok(Collect { run: Some(run), .. }) => {
                 drop(monitoring);
-                return start_or_attach(home, env, &run, false);
+                return start_or_attach(folder, env, &run, false);
             }
-            Ok(request) if answer(home, env, &request, &mut monitoring) && monitoring.await_request(request.wait_ms) => {}
+            Ok(request) if answer(folder, env, &request, &mut monitoring) && monitoring.await_request(request.wait_ms) => {}
             Ok(_) => return 0,
         }
     }
 }
 
-fn requested(home: &Home, env: &Environment) -> Result<Collect, Refusal> {
-    let mut request: Collect = receive(home)?;
+fn requested(folder: &RunnerFolder, env: &Environment) -> Result<Collect, Refusal> {
+    let mut request: Collect = receive(folder)?;
     if let Some(message) = request.fault() {
         return Err(Refusal::BadRequest { message });
     }
     let start = if request.start.as_ref().is_some_and(|facts| facts.is_closed) { CLOSED } else { START };
-    for (path, facts) in [(home.file(start), request.start.take()), (home.file(STOP), request.stop.take())] {
+    for (path, facts) in [(folder.file(start), request.start.take()), (folder.file(STOP), request.stop.take())] {
         if let Some(facts) = facts {
             let life = ContainerStart::of(env).map(|life| life.id);
             if let Some(run_id) = &facts.after
-                && claim::note(home, run_id).is_none_or(|note| note.life != life)
+                && claim::note(folder, run_id).is_none_or(|note| note.life != life)
             {
                 return Err(Refusal::Restarted);
             }
@@ -67,10 +67,10 @@ fn requested(home: &Home, env: &Environment) -> Result<Collect, Refusal> {
 }
 
 /// Answers a request, and returns whether the client is still there.
-fn answer(home: &Home, env: &Environment, request: &Collect, monitoring: &mut Monitoring) -> bool {
+fn answer(folder: &RunnerFolder, env: &Environment, request: &Collect, monitoring: &mut Monitoring) -> bool {
     monitoring.before(env, request);
     for probe in &request.probes {
-        let sample = monitoring.answer(probe, |probe, tick| ask(home, env, probe, MAX_PROBE_MEMORY, tick));
+        let sample = monitoring.answer(probe, |probe, tick| ask(folder, env, probe, MAX_PROBE_MEMORY, tick));
         if caller_is_gone() {
             return false;
         }
@@ -81,18 +81,18 @@ fn answer(home: &Home, env: &Environment, request: &Collect, monitoring: &mut Mo
     }
     let usage = disk::usage(request.disk.as_deref(), cgroup::usage(env));
     stdio::print(&line(&Collected::Usage(usage)));
-    monitoring.after(home, env, request);
+    monitoring.after(folder, env, request);
     true
 }
 
 /// Runs a probe. Each of its processes may allocate at most `memory` bytes.
-pub(super) fn ask(home: &Home, env: &Environment, probe: &Probe, memory: u64, meanwhile: &dyn Fn()) -> Sample {
+pub(super) fn ask(folder: &RunnerFolder, env: &Environment, probe: &Probe, memory: u64, meanwhile: &dyn Fn()) -> Sample {
     if let Some(message) = FreeMemory::of(env).as_ref().and_then(FreeMemory::is_missing) {
         return sample(probe, Ended::unstarted(RunResult::NotStarted { message }));
     }
     let mut env = env.clone();
     environment::set(&mut env, &probe.env);
-    let script = home.run_script(&format!("probe-{}-{}", getpid().as_raw_pid(), nanos()));
+    let script = folder.run_script(&format!("probe-{}-{}", getpid().as_raw_pid(), nanos()));
     let output = Output::Asked { stdout: probe.max_output, stderr: MAX_COMPLAINT };
     let ended = execute(&script, &env, &probe.program, Some(memory), probe.timeout_ms, output, meanwhile);
     sample(probe, ended)

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::clock::{monotonic_ms, realtime_ms};
 use super::environment::{self, Environment};
 use super::files::{Durability, READABLE, Watch, put, read_whole};
-use super::home::Home;
+use super::folder::RunnerFolder;
 use super::proc::text;
 use super::signals::take_termination;
 use super::stdio::line;
@@ -39,9 +39,14 @@ pub(super) fn store(path: &str, life: Option<String>, Facts { reason, env, on_ho
 
 /// What is in the file, or arrives there within `wait_ms`, if it is about this start or stop. Otherwise nothing is known. `None` after a SIGTERM. On a busy
 /// machine, where the controller's answer takes longer like everything else, the time is up to [`SLOWEST`] times as long.
-pub(super) fn wait_for(home: &Home, path: &str, wait_ms: u64, is_current: impl Fn(&StoredFacts) -> bool) -> Option<StoredFacts> {
+pub(super) fn wait_for(
+    folder: &RunnerFolder,
+    path: &str,
+    wait_ms: u64,
+    is_current: impl Fn(&StoredFacts) -> bool,
+) -> Option<StoredFacts> {
     let (mut left, mut since) = (wait_ms, monotonic_ms());
-    let watch = (wait_ms > 0).then(|| Watch::on(home.directory()));
+    let watch = (wait_ms > 0).then(|| Watch::on(folder.directory()));
     while !take_termination() {
         let found = read_whole(path, MAX_REQUEST).ok();
         let known = found.and_then(|bytes| serde_json::from_slice::<StoredFacts>(&bytes).ok()).filter(&is_current);
@@ -51,7 +56,7 @@ pub(super) fn wait_for(home: &Home, path: &str, wait_ms: u64, is_current: impl F
             _ => return Some(StoredFacts::default()),
         }
         let now = monotonic_ms();
-        left = left.saturating_sub(now.saturating_sub(since).div_ceil(slowness(home.proc())));
+        left = left.saturating_sub(now.saturating_sub(since).div_ceil(slowness(folder.proc())));
         since = now;
     }
     None

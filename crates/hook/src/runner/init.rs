@@ -10,7 +10,7 @@ use super::container_start::ContainerStart;
 use super::environment::Environment;
 use super::exit::{FAULT, exit_status, in_words};
 use super::facts::{self, StoredFacts};
-use super::home::{CLOSED, Home, Pod, START};
+use super::folder::{CLOSED, Pod, RunnerFolder, START};
 use super::signals;
 use super::spawn::Program;
 use super::stdio::{complain, report_failure};
@@ -36,7 +36,7 @@ pub(super) enum Waits {
 }
 
 /// `wait` is the longest time to wait for the controller, as policies write it; empty if the hook needs nothing of it.
-pub(super) fn init(home: &Home, env: &Environment, wait: &[u8], waits: Waits) -> u8 {
+pub(super) fn init(folder: &RunnerFolder, env: &Environment, wait: &[u8], waits: Waits) -> u8 {
     let wait_ms = match wait {
         b"" => Some(0),
         _ if wait == FOREVER.as_bytes() => Some(u64::MAX),
@@ -46,7 +46,7 @@ pub(super) fn init(home: &Home, env: &Environment, wait: &[u8], waits: Waits) ->
         complain("--wait takes a time of at most a day, such as 60s or 1m30s, or `forever`");
         return FAULT;
     };
-    let (pod, installed) = match (home.pod(), home.hooks()) {
+    let (pod, installed) = match (folder.pod(), folder.hooks()) {
         (Ok(pod), Ok(installed)) => (pod, installed),
         (Err(e), _) | (_, Err(e)) => {
             complain(&e.to_string());
@@ -60,7 +60,7 @@ pub(super) fn init(home: &Home, env: &Environment, wait: &[u8], waits: Waits) ->
     if wait_ms > 0 && waits == Waits::First {
         complain("init waits for what the controller knows");
     }
-    let wait = |wait_ms| wait_to_start(home, env, (&pod, &installed), wait_ms);
+    let wait = |wait_ms| wait_to_start(folder, env, (&pod, &installed), wait_ms);
     let known = if waits == Waits::First { wait(wait_ms) } else { Some(StoredFacts::default()) };
     let Some(known) = known else { return TERMINATED };
     let Some(hook) = installed.hooks.get("init") else { return 0 };
@@ -69,7 +69,7 @@ pub(super) fn init(home: &Home, env: &Environment, wait: &[u8], waits: Waits) ->
     if waits == Waits::IfEmpty {
         env.insert(EXIT_IF_EMPTY.into(), EMPTY.to_string().into());
     }
-    let ended = run(home, hook, &env);
+    let ended = run(folder, hook, &env);
     let status = exit_status(&ended.result);
     if waits == Waits::IfEmpty && status == EMPTY {
         complain(
@@ -95,20 +95,25 @@ pub(super) fn init(home: &Home, env: &Environment, wait: &[u8], waits: Waits) ->
 
 /// What the controller knows, as soon as it comes, but for at most `wait_ms`. If the pod can tell that its cluster is up, it goes on without. Neither
 /// holds once it was told of a failover. `None` after a SIGTERM.
-fn wait_to_start(home: &Home, env: &Environment, (pod, installed): (&Pod, &Installed), wait_ms: u64) -> Option<StoredFacts> {
+fn wait_to_start(
+    folder: &RunnerFolder,
+    env: &Environment,
+    (pod, installed): (&Pod, &Installed),
+    wait_ms: u64,
+) -> Option<StoredFacts> {
     let life = ContainerStart::of(env).map(|life| life.id);
     let alive = installed.hooks.get(ALIVE);
     let end = monotonic_ms().saturating_add(wait_ms);
     loop {
         let left = end.saturating_sub(monotonic_ms());
         let pause = alive.map_or(left, |_| left.min(ALIVE_EVERY_MS));
-        let wait_for = |file, wait_ms| facts::wait_for(home, &home.file(file), wait_ms, |known| known.life == life);
+        let wait_for = |file, wait_ms| facts::wait_for(folder, &folder.file(file), wait_ms, |known| known.life == life);
         let known = wait_for(START, pause)?;
         if known.at_ms == 0 && wait_for(CLOSED, 0)?.at_ms != 0 {
             return wait_for(START, u64::MAX);
         }
         let Some(hook) = alive.filter(|_| known.at_ms == 0 && pause < left) else { return Some(known) };
-        match exit_status(&run(home, hook, &pod.environment(env, ALIVE, hook)).result) {
+        match exit_status(&run(folder, hook, &pod.environment(env, ALIVE, hook)).result) {
             0 => return Some(known),
             TERMINATED => return None,
             _ => {}
@@ -116,6 +121,6 @@ fn wait_to_start(home: &Home, env: &Environment, (pod, installed): (&Pod, &Insta
     }
 }
 
-fn run(home: &Home, hook: &InPodHook, env: &Environment) -> Ended {
-    supervise(Program::new(&home.argv(hook), env), None, hook.timeout_ms, Output::Passed, &|| ())
+fn run(folder: &RunnerFolder, hook: &InPodHook, env: &Environment) -> Ended {
+    supervise(Program::new(&folder.argv(hook), env), None, hook.timeout_ms, Output::Passed, &|| ())
 }

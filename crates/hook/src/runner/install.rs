@@ -10,7 +10,7 @@ use rustix::io::{Errno, read};
 use super::environment::Environment;
 use super::exit::FAULT;
 use super::files::{Draft, Durability, EXECUTABLE, FileError, READABLE, put};
-use super::home::{HOOKS, Home, POD, Pod, RUNNER, RUNS, SCRIPTS, SHELL};
+use super::folder::{HOOKS, POD, Pod, RUNNER, RUNS, RunnerFolder, SCRIPTS, SHELL};
 use super::stdio::complain;
 use crate::protocol::{Installed, Program, SPEC_VARIABLE, SpecError};
 
@@ -32,8 +32,8 @@ enum InstallError {
 }
 
 /// With `is_shared`, every user of the pod may write into the directory.
-pub(super) fn install(home: &Home, env: &Environment, is_shared: bool) -> u8 {
-    match try_install(home, env, is_shared) {
+pub(super) fn install(folder: &RunnerFolder, env: &Environment, is_shared: bool) -> u8 {
+    match try_install(folder, env, is_shared) {
         Ok(()) => 0,
         Err(e) => {
             complain(&e.to_string());
@@ -42,7 +42,7 @@ pub(super) fn install(home: &Home, env: &Environment, is_shared: bool) -> u8 {
     }
 }
 
-fn try_install(home: &Home, env: &Environment, is_shared: bool) -> Result<(), InstallError> {
+fn try_install(folder: &RunnerFolder, env: &Environment, is_shared: bool) -> Result<(), InstallError> {
     let spec = env.get(SPEC_VARIABLE.as_bytes()).ok_or(InstallError::Unset(SPEC_VARIABLE))?;
     let installed = Installed::decode(spec)?;
     let pod = identity(env, &installed)?;
@@ -50,23 +50,23 @@ fn try_install(home: &Home, env: &Environment, is_shared: bool) -> Result<(), In
     // So that any user in any container can write there; the sticky bit prevents them from deleting the files of others. This fails if the
     // kubelet has created the directory as root.
     if is_shared {
-        let _ = chmod(home.directory(), Mode::from_raw_mode(0o1777));
+        let _ = chmod(folder.directory(), Mode::from_raw_mode(0o1777));
     }
-    make_directory(&home.file(RUNS), Mode::from_raw_mode(0o1777))?;
-    make_directory(&home.file(SCRIPTS), EXECUTABLE)?;
+    make_directory(&folder.file(RUNS), Mode::from_raw_mode(0o1777))?;
+    make_directory(&folder.file(SCRIPTS), EXECUTABLE)?;
     // Commands find programs there, so no container of the pod may create it later.
-    make_directory(&home.file(SHELL), EXECUTABLE)?;
+    make_directory(&folder.file(SHELL), EXECUTABLE)?;
     for hook in installed.hooks.values() {
         if let Program::Script { name, text } = &hook.program {
             if !valid_script_name(name) {
                 return Err(InstallError::ScriptName(name.clone()));
             }
-            put(&home.script(name), text.as_bytes(), EXECUTABLE, Durability::Cached)?;
+            put(&folder.script(name), text.as_bytes(), EXECUTABLE, Durability::Cached)?;
         }
     }
-    put(&home.file(HOOKS), &serde_json::to_vec(&installed)?, READABLE, Durability::Cached)?;
-    put(&home.file(POD), &serde_json::to_vec(&pod)?, READABLE, Durability::Cached)?;
-    copy_self(&home.file(RUNNER))?;
+    put(&folder.file(HOOKS), &serde_json::to_vec(&installed)?, READABLE, Durability::Cached)?;
+    put(&folder.file(POD), &serde_json::to_vec(&pod)?, READABLE, Durability::Cached)?;
+    copy_self(&folder.file(RUNNER))?;
     Ok(())
 }
 

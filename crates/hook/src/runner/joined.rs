@@ -19,13 +19,13 @@ use super::container_start::ContainerStart;
 use super::environment::Environment;
 use super::exit::{FAULT, become_command};
 use super::files::{Watch, read_whole};
-use super::home::{Home, RUNS};
+use super::folder::{RUNS, RunnerFolder};
 use super::stdio::{complain, print};
 use crate::protocol::{JOINING, MAX_OUTCOME, Outcome, RunResult};
 
 /// Waits until one of [`JOINING`] has succeeded in this life of the container, or `within` has passed since its start. Then the command `up` decides, if
 /// there is one.
-pub(super) fn joined(home: &Home, env: &Environment, within: &[u8], up: &[Vec<u8>]) -> u8 {
+pub(super) fn joined(folder: &RunnerFolder, env: &Environment, within: &[u8], up: &[Vec<u8>]) -> u8 {
     let Some(within_ms) = duration_ms(within) else {
         complain("--within takes a time of at most a day, such as 60s or 1m30s");
         return FAULT;
@@ -34,10 +34,10 @@ pub(super) fn joined(home: &Home, env: &Environment, within: &[u8], up: &[Vec<u8
     let now = boottime_ms();
     let began = life.as_ref().map_or(now, |life| life.began_ms.min(now));
     let end = monotonic_ms() + began.saturating_add(within_ms).saturating_sub(now);
-    let watch = Watch::on(&home.file(RUNS));
+    let watch = Watch::on(&folder.file(RUNS));
     let mut known = BTreeSet::new();
     loop {
-        let found = life.as_ref().and_then(|life| find(home, life, &mut known));
+        let found = life.as_ref().and_then(|life| find(folder, life, &mut known));
         if found.is_none() && monotonic_ms() < end {
             watch.wait(end);
             continue;
@@ -55,23 +55,23 @@ pub(super) fn joined(home: &Home, env: &Environment, within: &[u8], up: &[Vec<u8
 }
 
 /// Returns a run that counts, among those that have ended since the last call.
-fn find(home: &Home, life: &ContainerStart, known: &mut BTreeSet<String>) -> Option<String> {
-    let dir = open(home.file(RUNS).as_str(), OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC, Mode::empty()).ok()?;
+fn find(folder: &RunnerFolder, life: &ContainerStart, known: &mut BTreeSet<String>) -> Option<String> {
+    let dir = open(folder.file(RUNS).as_str(), OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC, Mode::empty()).ok()?;
     for entry in rustix::fs::Dir::new(dir).ok()?.flatten() {
         let Some(run_id) = entry.file_name().to_str().ok().and_then(|name| name.strip_suffix(".json")) else { continue };
-        if known.insert(run_id.into()) && counts(home, life, run_id) {
+        if known.insert(run_id.into()) && counts(folder, life, run_id) {
             return Some(run_id.into());
         }
     }
     None
 }
 
-fn counts(home: &Home, life: &ContainerStart, run_id: &str) -> bool {
-    let claimed = claim::note(home, run_id);
+fn counts(folder: &RunnerFolder, life: &ContainerStart, run_id: &str) -> bool {
+    let claimed = claim::note(folder, run_id);
     if !claimed.is_some_and(|note| JOINING.contains(&note.hook.as_str()) && note.life.as_ref() == Some(&life.id)) {
         return false;
     }
-    let outcome = read_whole(&home.outcome(run_id), MAX_OUTCOME).ok();
+    let outcome = read_whole(&folder.outcome(run_id), MAX_OUTCOME).ok();
     let outcome = outcome.and_then(|bytes| serde_json::from_slice::<Outcome>(&bytes).ok());
     outcome.is_some_and(|outcome| outcome.result == RunResult::Exited { code: 0 })
 }

@@ -19,7 +19,7 @@
 //! |---|---|
 //! | `install`, `init`, `stop`, `joined`, `run`, `collect`, `put`, `agent` | the commands; `run` is also `hold` |
 //! | `request`, `stdio`, `stream`, `receipts`, `tail` | reading requests, writing answers, output that is sent while a hook runs, how much of it may be in transit, and what is kept of it |
-//! | `home`, `files`, `claim`, `facts` | the files in `/guardian`, how they are written, the marks of runs, and what only the controller knows |
+//! | `folder`, `files`, `claim`, `facts` | the files in `/guardian`, how they are written, the marks of runs, and what only the controller knows |
 //! | `spawn`, `supervise`, `free_memory`, `daemons` | starting a program, waiting for its end, ending it before it takes all memory, and what it leaves behind |
 //! | `monitor` | the process that stays between the requests of `collect`, and answers probes in place of their programs |
 //! | `shell` | the shell that is copied into pods whose image has none |
@@ -39,9 +39,9 @@ mod environment;
 mod exit;
 mod facts;
 mod files;
+mod folder;
 mod fork;
 mod free_memory;
-mod home;
 mod init;
 mod install;
 mod joined;
@@ -67,7 +67,7 @@ use alloc::vec::Vec;
 use self::init::Waits;
 use crate::protocol::{GATE, IF_EMPTY, NO_SUCH_COMMAND, PROTOCOL};
 use exit::FAULT;
-use home::Home;
+use folder::RunnerFolder;
 
 pub use environment::Environment;
 pub use stdio::complain;
@@ -82,24 +82,24 @@ commands: install, init [--wait|--if-empty DURATION], stop, joined --within DURA
 /// Runs the command in the arguments and returns the exit status of the process. The first argument is the name of the program.
 pub fn main(args: &[Vec<u8>], env: &Environment) -> u8 {
     stdio::open_missing_streams();
-    let home = Home::of(env);
+    let folder = RunnerFolder::of(env);
     let command = args.get(1).map_or(&b""[..], Vec::as_slice);
     match (command, args.get(2..).unwrap_or_default()) {
-        (b"joined", [flag, within]) if flag == b"--within" => return joined::joined(&home, env, within, &[]),
+        (b"joined", [flag, within]) if flag == b"--within" => return joined::joined(&folder, env, within, &[]),
         (b"joined", [flag, within, then, up @ ..]) if flag == b"--within" && then == b"--" && !up.is_empty() => {
-            return joined::joined(&home, env, within, up);
+            return joined::joined(&folder, env, within, up);
         }
         (b"joined", _) => {
             complain("joined takes --within DURATION, see guardian-hook --help");
             return FAULT;
         }
-        (b"init", [flag, wait]) if flag == b"--wait" => return init::init(&home, env, wait, Waits::First),
+        (b"init", [flag, wait]) if flag == b"--wait" => return init::init(&folder, env, wait, Waits::First),
         (b"init", [flag, wait, gate]) if flag == b"--wait" && gate == GATE.as_bytes() => {
-            return init::init(&home, env, wait, Waits::First);
+            return init::init(&folder, env, wait, Waits::First);
         }
-        (b"init", [flag, wait]) if flag == IF_EMPTY.as_bytes() => return init::init(&home, env, wait, Waits::IfEmpty),
-        (b"install", [flag]) if flag == b"--private" => return install::install(&home, env, false),
-        (b"put", [name]) => return put::put(&home, env, name),
+        (b"init", [flag, wait]) if flag == IF_EMPTY.as_bytes() => return init::init(&folder, env, wait, Waits::IfEmpty),
+        (b"install", [flag]) if flag == b"--private" => return install::install(&folder, env, false),
+        (b"put", [name]) => return put::put(&folder, env, name),
         (b"put", _) => {
             complain("put takes the name of one file, see guardian-hook --help");
             return FAULT;
@@ -111,13 +111,13 @@ pub fn main(args: &[Vec<u8>], env: &Environment) -> u8 {
         }
     }
     match command {
-        b"install" => install::install(&home, env, true),
-        b"init" => init::init(&home, env, b"", Waits::First),
-        b"stop" => stop::stop(&home, env),
-        b"run" => run::run(&home, env, false),
-        b"hold" => run::run(&home, env, true),
-        b"collect" => collect::collect(&home, env),
-        b"agent" => agent::agent(&home, env),
+        b"install" => install::install(&folder, env, true),
+        b"init" => init::init(&folder, env, b"", Waits::First),
+        b"stop" => stop::stop(&folder, env),
+        b"run" => run::run(&folder, env, false),
+        b"hold" => run::run(&folder, env, true),
+        b"collect" => collect::collect(&folder, env),
+        b"agent" => agent::agent(&folder, env),
         b"version" | b"--version" => print(&format!("guardian-hook {} protocol {PROTOCOL}\n", env!("CARGO_PKG_VERSION"))),
         b"help" | b"--help" | b"-h" => print(HELP),
         _ => {

@@ -10,8 +10,8 @@ use core::cell::Cell;
 
 use super::clock::monotonic_ms;
 use super::environment::Environment;
+use super::folder::RunnerFolder;
 use super::free_memory::FreeMemory;
-use super::home::Home;
 use super::process::reap_strays;
 use super::supervise::another_comes;
 use crate::protocol::{Collect, Probe, RunResult, Sample, Tail};
@@ -55,7 +55,7 @@ impl Monitoring {
     }
 
     /// Starts the monitor if it is missing. It logs in between two requests, so that this does not count towards the timeout of a probe.
-    pub(super) fn after(&mut self, home: &Home, env: &Environment, request: &Collect) {
+    pub(super) fn after(&mut self, folder: &RunnerFolder, env: &Environment, request: &Collect) {
         let may_start = self.next_start.is_some_and(|time| time <= monotonic_ms());
         self.next_start.get_or_insert(0);
         if let Some(monitor) = &request.monitor
@@ -63,7 +63,7 @@ impl Monitoring {
             && may_start
         {
             self.remembered.clear();
-            self.child = Child::start(home, env, monitor);
+            self.child = Child::start(folder, env, monitor);
         }
     }
 

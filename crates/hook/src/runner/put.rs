@@ -6,13 +6,13 @@ use alloc::vec::Vec;
 use super::environment::Environment;
 use super::exit::FAULT;
 use super::files::{Durability, READABLE, put as place, read_whole};
-use super::home::Home;
+use super::folder::RunnerFolder;
 use super::stdio::complain;
 use crate::protocol::{MAX_PUT, PUT_CONTENT, PUT_FILES, PUT_TAKES};
 
 /// Replaces the file atomically with the content from the environment. If the content is the same, the file is not touched, so that programs that
 /// watch it are not notified.
-pub(super) fn put(home: &Home, env: &Environment, name: &[u8]) -> u8 {
+pub(super) fn put(folder: &RunnerFolder, env: &Environment, name: &[u8]) -> u8 {
     let Some(name) = PUT_FILES.into_iter().find(|file| file.as_bytes() == name) else {
         complain(&format!("{PUT_TAKES} one of {}", PUT_FILES.join(", ")));
         return FAULT;
@@ -22,7 +22,7 @@ pub(super) fn put(home: &Home, env: &Environment, name: &[u8]) -> u8 {
         complain(&format!("{PUT_TAKES} 1 to {MAX_PUT} bytes from {PUT_CONTENT}, and there are {}", content.len()));
         return FAULT;
     }
-    let path = home.file(name);
+    let path = folder.file(name);
     if read_whole(&path, MAX_PUT).is_ok_and(|there| there == content) {
         return 0;
     }

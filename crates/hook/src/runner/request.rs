@@ -9,7 +9,7 @@ use rustix::io::{Errno, read};
 use serde::de::DeserializeOwned;
 
 use super::clock::{monotonic_ms, timespec};
-use super::home::Home;
+use super::folder::RunnerFolder;
 use super::stdio::stdin;
 use crate::protocol::{self, MAX_REQUEST, Refusal};
 
@@ -17,10 +17,10 @@ use crate::protocol::{self, MAX_REQUEST, Refusal};
 const SENDING_MS: u64 = 10_000;
 
 /// Reads a message for this pod in a supported version.
-pub(super) fn receive<T: DeserializeOwned>(home: &Home) -> Result<T, Refusal> {
+pub(super) fn receive<T: DeserializeOwned>(folder: &RunnerFolder) -> Result<T, Refusal> {
     let bytes = read_frame().map_err(|message| Refusal::BadRequest { message })?;
     protocol::read(&bytes, || {
-        let pod = home.pod().map_err(|e| Refusal::NotInstalled { message: e.to_string() })?;
+        let pod = folder.pod().map_err(|e| Refusal::NotInstalled { message: e.to_string() })?;
         Ok(pod.uid)
     })
 }

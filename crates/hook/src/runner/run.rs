@@ -13,8 +13,8 @@ use super::container_start::ContainerStart;
 use super::daemons::{AtRunnerEnd, outlive};
 use super::environment::{self, Environment};
 use super::files::{Durability, EXECUTABLE, READABLE, put};
+use super::folder::RunnerFolder;
 use super::free_memory::FreeMemory;
-use super::home::Home;
 use super::receipts::read_input;
 use super::request::receive;
 use super::signals::catch_signals;
@@ -31,36 +31,36 @@ const UNDO_PAUSE_MS: u64 = 100;
 
 /// Answers on standard output. The exit status is 0 whenever there is an answer, which contains how the hook ended. `holds`: whether the hook ends with
 /// its client.
-pub(super) fn run(home: &Home, env: &Environment, holds: bool) -> u8 {
+pub(super) fn run(folder: &RunnerFolder, env: &Environment, holds: bool) -> u8 {
     // The client may disconnect at any time; the hook continues.
     catch_signals();
-    let answer = match receive::<Request>(home) {
+    let answer = match receive::<Request>(folder) {
         Err(why) => line(&refused("", why)),
         Ok(request) => match request.fault() {
             Some(message) => line(&refused(&request.run_id, Refusal::BadRequest { message })),
-            None => return start_or_attach(home, env, &request, holds),
+            None => return start_or_attach(folder, env, &request, holds),
         },
     };
     stdio::print(&answer);
     0
 }
 
-pub(super) fn start_or_attach(home: &Home, env: &Environment, request: &Request, holds: bool) -> u8 {
-    let answer = match claim(home, &request.run_id, &note(env, request), Durability::Synced) {
+pub(super) fn start_or_attach(folder: &RunnerFolder, env: &Environment, request: &Request, holds: bool) -> u8 {
+    let answer = match claim(folder, &request.run_id, &note(env, request), Durability::Synced) {
         // On a full disk, a claim cannot be written, but it may be there.
-        Err(e) if !is_claimed(home, &request.run_id) => {
+        Err(e) if !is_claimed(folder, &request.run_id) => {
             // Makes room for the next attempt.
-            forget_old(home);
+            forget_old(folder);
             line(&refused(&request.run_id, Refusal::Unwritable { message: e.to_string() }))
         }
         Ok(Claim::Ours(held)) => {
             // What is held must be undone whatever becomes of this process.
             let at_end = if holds { AtRunnerEnd::GoOn } else { AtRunnerEnd::Stop };
-            return outlive(at_end, || start(home, env, request, holds, held));
+            return outlive(at_end, || start(folder, env, request, holds, held));
         }
         Err(_) | Ok(Claim::Taken) => {
             let end = monotonic_ms() + request.timeout_ms + ANSWER_AFTER_MS;
-            match attach(home, &request.run_id, end) {
+            match attach(folder, &request.run_id, end) {
                 Earlier::Outcome(answer) => answer,
                 Earlier::Interrupted => line(&Outcome::of(&request.run_id, RunResult::Interrupted)),
                 Earlier::Alive => line(&refused(&request.run_id, Refusal::StillRunning)),
@@ -71,18 +71,18 @@ pub(super) fn start_or_attach(home: &Home, env: &Environment, request: &Request,
     0
 }
 
-fn start(home: &Home, env: &Environment, request: &Request, holds: bool, held: OwnedFd) -> u8 {
+fn start(folder: &RunnerFolder, env: &Environment, request: &Request, holds: bool, held: OwnedFd) -> u8 {
     // Only now: this id must not be forgotten before it is looked up.
-    forget_old(home);
+    forget_old(folder);
     // A slow reader has as much time for the end of the output as the command had.
     let deadline = if request.stream { monotonic_ms() + request.timeout_ms } else { 0 };
-    let (unsent, outcome) = carry_out(home, env, request, holds);
+    let (unsent, outcome) = carry_out(folder, env, request, holds);
     // A container runtime neither reads nor closes the output of a client that is gone.
     let deadline = if request.ends_with_client && outcome.result == RunResult::Interrupted { 0 } else { deadline };
     let answer = line(&outcome);
     drop(outcome);
     // The process has run, so the client gets the outcome even if it cannot be recorded.
-    if let Err(e) = record(home, &request.run_id, &answer, Durability::Synced) {
+    if let Err(e) = record(folder, &request.run_id, &answer, Durability::Synced) {
         complain(&e);
     }
     drop(held);
@@ -98,10 +98,10 @@ fn start(home: &Home, env: &Environment, request: &Request, holds: bool, held: O
     0
 }
 
-fn carry_out(home: &Home, env: &Environment, request: &Request, holds: bool) -> (Vec<u8>, Outcome) {
+fn carry_out(folder: &RunnerFolder, env: &Environment, request: &Request, holds: bool) -> (Vec<u8>, Outcome) {
     let mut env = env.clone();
     environment::set(&mut env, &request.env);
-    let undo_script = home.undo_script(&request.run_id);
+    let undo_script = folder.undo_script(&request.run_id);
     let undo = match request.undo.as_ref().filter(|_| holds) {
         Some(Program::Script { text, .. }) => {
             if let Err(e) = put(&undo_script, text.as_bytes(), EXECUTABLE, Durability::Cached) {
@@ -119,7 +119,7 @@ fn carry_out(home: &Home, env: &Environment, request: &Request, holds: bool) -> 
         None if request.stream => Output::Streamed,
         _ => Output::Kept,
     };
-    let script = home.run_script(&request.run_id);
+    let script = folder.run_script(&request.run_id);
     let execute = |program, timeout_ms, output| execute(&script, &env, program, None, timeout_ms, output, &|| ());
     let mut ended = execute(&request.program, request.timeout_ms, output);
     if let Some(undo) = &undo {
@@ -196,8 +196,9 @@ fn refused(run_id: &str, why: Refusal) -> Outcome {
 }
 
 /// Records an outcome for later requests.
-pub(super) fn record(home: &Home, run_id: &str, outcome: &[u8], durability: Durability) -> Result<(), String> {
-    put(&home.outcome(run_id), outcome, READABLE, durability).map_err(|e| format!("the outcome of {run_id} cannot be kept: {e}"))
+pub(super) fn record(folder: &RunnerFolder, run_id: &str, outcome: &[u8], durability: Durability) -> Result<(), String> {
+    put(&folder.outcome(run_id), outcome, READABLE, durability)
+        .map_err(|e| format!("the outcome of {run_id} cannot be kept: {e}"))
 }
 
 fn note(env: &Environment, request: &Request) -> Vec<u8> {

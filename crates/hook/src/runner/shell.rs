@@ -8,7 +8,7 @@ use rustix::fs::{Access, access};
 
 use super::environment::Environment;
 use super::files::read_start;
-use super::home::{Home, SHELL};
+use super::folder::{RunnerFolder, SHELL};
 
 /// The `PATH` that container runtimes set, for an environment without one.
 pub(super) const DEFAULT_PATH: &[u8] = b"/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
@@ -19,7 +19,7 @@ pub(super) struct Shell(String);
 impl Shell {
     /// `None` if the policy has not asked for a shell.
     pub(super) fn of(env: &Environment) -> Option<Self> {
-        let directory = Home::of(env).file(SHELL);
+        let directory = RunnerFolder::of(env).file(SHELL);
         exists(&format!("{directory}/sh")).then_some(Self(directory))
     }
 

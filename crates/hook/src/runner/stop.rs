@@ -21,8 +21,8 @@ use super::environment::Environment;
 use super::exit::{FAULT, become_command, exit_status, in_words};
 use super::facts::{self, StoredFacts};
 use super::files::Durability;
+use super::folder::{Pod, RunnerFolder, STOP};
 use super::free_memory::FreeMemory;
-use super::home::{Home, Pod, STOP};
 use super::run::{outcome, record};
 use super::spawn::Program;
 use super::stdio::{complain, line, report_failure};
@@ -41,21 +41,21 @@ const MAX_LINE: usize = 4000;
 
 /// Lets a `switchover` end: cut off in the middle, it may leave no pod that accepts writes. Then waits for the reason, runs the hook unless the StatefulSet is
 /// on hold, and executes the user's own preStop; or runs that first.
-pub(super) fn stop(home: &Home, env: &Environment) -> u8 {
-    let mut installed = match home.hooks() {
+pub(super) fn stop(folder: &RunnerFolder, env: &Environment) -> u8 {
+    let mut installed = match folder.hooks() {
         Ok(installed) => installed,
         Err(e) => {
             complain(&e.to_string());
             return FAULT;
         }
     };
-    await_runs_of(home, "switchover");
+    await_runs_of(folder, "switchover");
     let own = installed.chained.take();
     let (before, after) = if installed.own_first { (own, None) } else { (None, own) };
     let first = before.map_or(0, |own| run_first(&own, env));
-    let status = match (installed.hooks.get("preStop"), home.pod()) {
+    let status = match (installed.hooks.get("preStop"), folder.pod()) {
         (None, _) => 0,
-        (Some(hook), Ok(pod)) => run_hook(home, env, &pod, &installed, hook),
+        (Some(hook), Ok(pod)) => run_hook(folder, env, &pod, &installed, hook),
         (Some(_), Err(e)) => {
             complain(&e.to_string());
             FAULT
@@ -86,15 +86,15 @@ fn run_first(own: &Chained, env: &Environment) -> u8 {
 }
 
 /// Runs the hook once in this life of the container: a kubelet or container runtime that restarts while the pod stops calls preStop again.
-fn run_hook(home: &Home, env: &Environment, pod: &Pod, installed: &Installed, hook: &InPodHook) -> u8 {
+fn run_hook(folder: &RunnerFolder, env: &Environment, pod: &Pod, installed: &Installed, hook: &InPodHook) -> u8 {
     let life = ContainerStart::of(env).map(|life| life.id);
     // Without `/proc`, every call is a new one.
     let run_id = format!("stop-{}", life.as_ref().map_or_else(|| realtime_ms().to_string(), |life| life.replace('/', "-")));
-    if is_claimed(home, &run_id) {
-        return earlier(home, &run_id, hook);
+    if is_claimed(folder, &run_id) {
+        return earlier(folder, &run_id, hook);
     }
     let oldest = realtime_ms().saturating_sub(FRESH_MS);
-    let known = facts::wait_for(home, &home.file(STOP), installed.reason_wait_ms, |known| known.at_ms >= oldest);
+    let known = facts::wait_for(folder, &folder.file(STOP), installed.reason_wait_ms, |known| known.at_ms >= oldest);
     let known = known.unwrap_or_default();
     if known.on_hold {
         log(env, &[format!("preStop ({}) is not run: the set is on hold", known.reason())]);
@@ -108,8 +108,8 @@ fn run_hook(home: &Home, env: &Environment, pod: &Pod, installed: &Installed, ho
         life,
     };
     // Not synced to disk: the user's own preStop may follow, and a slow disk must not use up the grace period.
-    let held = match claim(home, &run_id, &line(&note), Durability::Cached) {
-        Ok(Claim::Taken) => return earlier(home, &run_id, hook),
+    let held = match claim(folder, &run_id, &line(&note), Durability::Cached) {
+        Ok(Claim::Taken) => return earlier(folder, &run_id, hook),
         Ok(Claim::Ours(held)) => Some(held),
         Err(e) => {
             complain(&e.to_string());
@@ -117,9 +117,9 @@ fn run_hook(home: &Home, env: &Environment, pod: &Pod, installed: &Installed, ho
         }
     };
     outlive(AtRunnerEnd::GoOn, || {
-        let ended = carry_out(home, env, pod, hook, &run_id, &known);
-        forget_old(home);
-        if let Err(e) = record(home, &run_id, &line(&ended), Durability::Cached) {
+        let ended = carry_out(folder, env, pod, hook, &run_id, &known);
+        forget_old(folder);
+        if let Err(e) = record(folder, &run_id, &line(&ended), Durability::Cached) {
             complain(&e);
         }
         drop(held);
@@ -133,17 +133,24 @@ fn run_hook(home: &Home, env: &Environment, pod: &Pod, installed: &Installed, ho
     })
 }
 
-fn carry_out(home: &Home, env: &Environment, pod: &Pod, hook: &InPodHook, run_id: &str, known: &StoredFacts) -> Outcome {
+fn carry_out(
+    folder: &RunnerFolder,
+    env: &Environment,
+    pod: &Pod,
+    hook: &InPodHook,
+    run_id: &str,
+    known: &StoredFacts,
+) -> Outcome {
     let mut env = pod.environment(env, "preStop", hook);
     known.set_variables(&mut env);
-    let program = Program::new(&home.argv(hook), &env);
+    let program = Program::new(&folder.argv(hook), &env);
     outcome(run_id, supervise(program, FreeMemory::of(&env), hook.timeout_ms, Output::Kept, &|| ()))
 }
 
 /// Waits for the end of the call that runs the hook, and returns its exit status.
-fn earlier(home: &Home, run_id: &str, hook: &InPodHook) -> u8 {
+fn earlier(folder: &RunnerFolder, run_id: &str, hook: &InPodHook) -> u8 {
     let end = monotonic_ms() + hook.timeout_ms + ANSWER_AFTER_MS;
-    let outcome = match attach(home, run_id, end) {
+    let outcome = match attach(folder, run_id, end) {
         Earlier::Outcome(bytes) => serde_json::from_slice::<Outcome>(&bytes).ok(),
         Earlier::Interrupted | Earlier::Alive => None,
     };

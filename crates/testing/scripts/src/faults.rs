@@ -5,27 +5,16 @@ use std::env;
 
 use guardian_generator::programs::required_by;
 
-use crate::outcome::Run;
 use crate::script::Script;
 use crate::shell::Shell;
 use crate::stage::Stage;
+use crate::stage::{Programs, Run};
 
 /// The variable that turns the repetitions on. They take many times as long as the tests themselves.
 const SWITCH: &str = "WITH_FAULTY_PROGRAMS";
 
 /// `connect` stands for no program, and `sh` is the script's own shell. Without the image's entry point, `init` creates the database itself.
 const NEVER_FAULTY: [&str; 3] = ["connect", "sh", "docker-ensure-initdb.sh"];
-
-/// How the programs of a run differ from those that its test describes.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) enum Programs<'a> {
-    Whole,
-    /// Each program adds its name to the record `started`.
-    Traced,
-    Without(&'a str),
-    /// This program prints nothing, and exits with 1.
-    Failing(&'a str),
-}
 
 /// Does nothing for a script that does not check its programs, such as one of an earlier version.
 pub(crate) fn repeat_with_each_fault(script: &Script) {

@@ -22,6 +22,7 @@ mod outcome;
 mod paths;
 mod policy;
 mod process;
+mod running;
 mod script;
 mod shell;
 mod stage;

@@ -1,18 +1,8 @@
 //! Assertions about what a script has done.
 
 use std::collections::BTreeMap;
-use std::process::ExitStatus;
 
-use crate::shell::Shell;
-use crate::stage::Stage;
-
-/// What a script has done under one shell.
-pub(crate) struct Run {
-    pub(crate) shell: Shell,
-    pub(crate) status: ExitStatus,
-    pub(crate) requests: Vec<Vec<u8>>,
-    pub(crate) stage: Stage,
-}
+use crate::stage::Run;
 
 impl Run {
     fn was_stopped(&self) -> bool {

@@ -2,11 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::faults::{self, Programs};
-use crate::outcome::Outcome;
 use crate::policy;
-use crate::shell::Shell;
-use crate::stage::Stage;
 
 /// A script and its pod. By default, that is the ready member with ordinal 1 of three, in the namespace `shop`.
 #[derive(Clone, Default)]
@@ -107,20 +103,6 @@ impl Script {
     /// Has each `sleep` advance the clock by at least this much, so that a script reaches its deadline in a few rounds.
     pub fn each_sleep_takes(self, seconds: u32) -> Self {
         Self { least_sleep: seconds, ..self }
-    }
-
-    /// Runs the script once under each of its shells.
-    pub fn run(&self) -> Outcome {
-        let outcome = self.run_with_faulty_program();
-        outcome.has_found_everything();
-        faults::repeat_with_each_fault(self);
-        outcome
-    }
-
-    /// Like [`run`](Self::run), for a test in which a program is meant to be missing or to fail.
-    pub fn run_with_faulty_program(&self) -> Outcome {
-        let runs = Shell::all_for(&self.text).iter().map(|shell| Stage::new().run(self, *shell, Programs::Whole)).collect();
-        Outcome::new(runs, self.files.clone())
     }
 
     fn dns_names(&self, ordinals: impl Iterator<Item = u32>) -> String {

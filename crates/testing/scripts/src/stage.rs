@@ -8,13 +8,12 @@ use std::path::{Path, PathBuf};
 use guardian_generator::programs::required_by;
 use tempfile::TempDir;
 
-use crate::faults::Programs;
 use crate::network::Network;
-use crate::outcome::Run;
 use crate::paths::redirect;
 use crate::process;
 use crate::script::Script;
 use crate::shell::{Shell, TOOLS, installed, is_applet};
+use std::process::ExitStatus;
 
 /// The stubs that every script gets, unless its test replaces them.
 const DEFAULT_STUBS: &[(&str, &str)] = &[
@@ -207,4 +206,23 @@ fn give_to(user: u32, path: &Path) {
     if !path.is_symlink() {
         fs::read_dir(path).into_iter().flatten().flatten().for_each(|entry| give_to(user, &entry.path()));
     }
+}
+
+/// How the programs of a run differ from those that its test describes.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum Programs<'a> {
+    Whole,
+    /// Each program adds its name to the record `started`.
+    Traced,
+    Without(&'a str),
+    /// This program prints nothing, and exits with 1.
+    Failing(&'a str),
+}
+
+/// What a script has done under one shell.
+pub(crate) struct Run {
+    pub(crate) shell: Shell,
+    pub(crate) status: ExitStatus,
+    pub(crate) requests: Vec<Vec<u8>>,
+    pub(crate) stage: Stage,
 }

@@ -6,8 +6,8 @@ mod deletions;
 use std::sync::Arc;
 use std::time::Duration;
 
+use guardian_admission::Settings;
 use guardian_cluster::clock::Clock;
-use guardian_core::admission::Settings;
 use guardian_objects::names;
 use guardian_testing::sim::{Key, Resource, World};
 use guardian_testing::{Api, Fault, approval};

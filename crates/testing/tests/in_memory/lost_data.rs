@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use guardian_core::ledger::State;
+use guardian_ledger::State;
 use guardian_objects::names;
 use guardian_testing::sim::Resource;
 use guardian_testing::{Stage, play, seconds};

@@ -1,6 +1,6 @@
 //! Tasks on a schedule, whatever happens to the controller.
 
-use guardian_core::backup::announcement::Announcement;
+use guardian_ledger::announcement::Announcement;
 use guardian_testing::{KILLED, Stage, Wrong, each_call, play, seconds};
 
 /// It is 08:00.

@@ -5,10 +5,9 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures::StreamExt as _;
-use guardian_cluster::errors;
-use guardian_cluster::policies;
-use guardian_core::policy::{Approval, Full};
+use guardian_cluster::{errors, policies};
 use guardian_objects::names;
+use guardian_policy::{Approval, Full};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::Api;

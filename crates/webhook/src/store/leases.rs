@@ -7,12 +7,11 @@
 
 use std::time::Duration;
 
-use guardian_cluster::errors;
-use guardian_cluster::if_unchanged;
+use guardian_admission::{ScaleIn, Setback, Wait};
 use guardian_cluster::lease::{self, began, number};
-use guardian_core::admission::{HAND_OVER, ScaleIn, Setback, Wait};
-use guardian_objects::names;
-use guardian_objects::names::LEASE;
+use guardian_cluster::{errors, if_unchanged};
+use guardian_objects::names::{self, LEASE};
+use guardian_policy::HAND_OVER;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::coordination::v1::{Lease, LeaseSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{MicroTime, ObjectMeta};

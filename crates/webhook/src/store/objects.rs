@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
+use guardian_admission::{Pod, StoredObject};
 use guardian_cluster::condition::{Condition, is_true};
-use guardian_core::admission::{Pod, StoredObject};
-use guardian_core::recognition::Footprint;
 use guardian_objects::{StatefulSet, named, names};
+use guardian_recognition::SetIdentity;
 use k8s_openapi::api::apps::v1::StatefulSet as CoreStatefulSet;
 use k8s_openapi::api::core::v1::Pod as CorePod;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
@@ -50,11 +50,11 @@ impl SlimSet {
     }
 
     /// `None` if it is being deleted.
-    pub(super) fn footprint(self) -> Option<Footprint> {
+    pub(super) fn identity(self) -> Option<SetIdentity> {
         let Self { metadata, spec } = self;
         let metadata = ObjectMeta { managed_fields: None, ..metadata };
         let set = StatefulSet::from_json(json!({"metadata": metadata, "spec": spec}));
-        (!set.is_deleted()).then(|| Footprint::of(&set))
+        (!set.is_deleted()).then(|| SetIdentity::of(&set))
     }
 
     pub(super) fn known(self) -> StoredObject {

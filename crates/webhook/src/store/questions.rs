@@ -4,13 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use futures::future::try_join_all;
-use guardian_cluster::limits;
-use guardian_cluster::{ledger, policies};
-use guardian_core::admission::{Author, ClusterFacts, Limits, Members, Question, Review, StoredObject, sync_lease};
-use guardian_core::backup::announcement::{self, Announcement};
-use guardian_core::ledger::{NAME_PREFIX, State, name_for};
-use guardian_core::policy::Policies;
+use guardian_admission::{Author, ClusterFacts, Limits, Members, Question, Review, StoredObject, sync_lease};
+use guardian_cluster::{ledger, limits, policies};
+use guardian_ledger::announcement::{self, Announcement};
+use guardian_ledger::{NAME_PREFIX, State, name_for};
 use guardian_objects::{Object, names};
+use guardian_policy::Policies;
 use k8s_openapi::api::authorization::v1::{ResourceAttributes, SubjectAccessReview, SubjectAccessReviewSpec};
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
 use k8s_openapi::api::scheduling::v1::PriorityClass;

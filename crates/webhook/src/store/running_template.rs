@@ -4,11 +4,11 @@
 use std::collections::BTreeSet;
 
 use futures::StreamExt as _;
+use guardian_admission::{Review, Revision, Verb};
 use guardian_cluster::ledger::LEDGER;
 use guardian_cluster::revision::{REVISION, template};
 use guardian_cluster::watch::{events, labelled, quiet};
-use guardian_core::admission::{self, Review, Revision, Verb};
-use guardian_core::ledger::name_for;
+use guardian_ledger::name_for;
 use k8s_openapi::api::apps::v1::ControllerRevision;
 use k8s_openapi::api::core::v1::{ConfigMap, Pod};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
@@ -86,7 +86,7 @@ impl Store {
 }
 
 fn selector_of(review: &Review<'_>) -> Option<Selector> {
-    serde_json::from_str::<LabelSelector>(admission::selector(review)?).ok()?.try_into().ok()
+    serde_json::from_str::<LabelSelector>(guardian_admission::selector(review)?).ok()?.try_into().ok()
 }
 
 fn is_orphan(metadata: &ObjectMeta) -> bool {

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use futures::future::try_join_all;
+use guardian_admission::Review;
+use guardian_admission::succession::{Claim, Surroundings};
 use guardian_cluster::claim::is_reused;
 use guardian_cluster::ledger;
-use guardian_core::admission::{self, Review};
-use guardian_core::ledger::{NAME_PREFIX, State, name_for};
-use guardian_core::recognition::releases;
-use guardian_core::succession::{Claim, Surroundings};
+use guardian_ledger::{NAME_PREFIX, State, name_for};
 use guardian_objects::Object;
+use guardian_recognition::releases;
 use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim};
 use kube::api::ListParams;
 use kube::{Api, ResourceExt as _};
@@ -26,7 +26,8 @@ impl Store {
     pub(super) async fn surroundings(&self, review: &Review<'_>) -> kube::Result<Option<Surroundings>> {
         let namespace = review.namespace.as_ref();
         let names = self.sets_with_ledger(namespace);
-        let Some(set) = (!names.is_empty()).then(|| admission::footprint(review)).flatten().filter(|set| set.database.is_some())
+        let Some(set) =
+            (!names.is_empty()).then(|| guardian_admission::identity(review)).flatten().filter(|set| set.database.is_some())
         else {
             return Ok(None);
         };
@@ -66,7 +67,7 @@ impl Store {
         let all = ListParams::default();
         let (sets, claims) = tokio::try_join!(sets.list(&all), claims.list(&all))?;
         Ok(Surroundings {
-            sets: sets.items.into_iter().filter_map(SlimSet::footprint).map(Arc::new).collect(),
+            sets: sets.items.into_iter().filter_map(SlimSet::identity).map(Arc::new).collect(),
             claims: claims.items.iter().filter_map(|claim| Some((claim.name_any(), known(claim)?))).collect(),
             ..Surroundings::default()
         })

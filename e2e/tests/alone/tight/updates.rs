@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use futures::future::try_join_all;
-use guardian_core::ledger::Verdict;
 use guardian_e2e::{Kubectl, Namespace, Outcome, Signal, application, eventually, guardian, installation, namespace, policy};
+use guardian_ledger::Verdict;
 use guardian_objects::names;
 use serde_json::json;
 

@@ -1,8 +1,8 @@
 //! A restore to a moment and a major upgrade, while Argo CD heals and prunes.
 
-use guardian_core::ledger::{ExchangeStage as Stage, SideName};
 use guardian_e2e::page::read;
 use guardian_e2e::{Outcome, namespace};
+use guardian_ledger::{ExchangeStage as Stage, SideName};
 
 use super::application::{Application, Apply};
 use crate::backups::bucket::{Bucket, with_bucket};

@@ -1,8 +1,8 @@
 //! A PostgreSQL with three pods is updated, rolled back, failed over and scaled in, while Argo CD heals.
 
-use guardian_core::ledger::Verdict;
 use guardian_e2e::page::read;
 use guardian_e2e::{Failure, Namespace, Outcome, Signal, eventually, namespace, uid, whole_policy};
+use guardian_ledger::Verdict;
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
 
@@ -91,8 +91,7 @@ async fn scale_in(app: &Application<'_>) -> Outcome {
 
 async fn failover(app: &Application<'_>) -> Outcome {
     let (ns, hung) = (app.ns, app.ns.primary().await?);
-    let is_whole =
-        |ledger: &guardian_core::ledger::Ledger| ledger.state.episodes.is_empty().then_some(()).ok_or_else(String::new);
+    let is_whole = |ledger: &guardian_ledger::Ledger| ledger.state.episodes.is_empty().then_some(()).ok_or_else(String::new);
     ns.until_ledger(SET, "every pod has rejoined", is_whole).await?;
     ns.signal(&hung, Signal::Stop).await?;
     let look = async || match ns.primary().await? {

@@ -1,8 +1,8 @@
 //! A dump has all that the primary has. The tests use copies of released policies, whose scripts check none of this themselves.
 
-use guardian_core::policy::Data;
 use guardian_e2e::{Done, Namespace, Outcome, eventually, namespace, released_copy};
 use guardian_generator::shared::pasted_into_all;
+use guardian_policy::Data;
 
 use super::bucket::with_bucket;
 use super::postgres::{CREATE, DIGEST, FIRST, INSERT, SET, sql};

@@ -1,8 +1,8 @@
 //! What goes wrong with dumps, buckets and proofs. The database is one file, so that a test can stop its dump in the middle.
 
 use futures::future::try_join;
-use guardian_core::ledger::Verdict;
 use guardian_e2e::{Failure, Kubectl, Outcome, application, eventually, guardian, namespace, policy};
+use guardian_ledger::Verdict;
 use serde_json::json;
 
 use super::bucket::{Bucket, with_bucket};

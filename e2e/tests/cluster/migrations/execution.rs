@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use guardian_core::ledger::{Exchange, ExchangeStage as Stage, SideName};
 use guardian_e2e::page::root;
 use guardian_e2e::{Done, Failure, Kubectl, Namespace, Outcome, eventually, namespace, shell_within, until_gone};
+use guardian_ledger::{Exchange, ExchangeStage as Stage, SideName};
 use k8s_openapi::api::core::v1;
 use kube::{Api, ResourceExt as _};
 
@@ -31,7 +31,7 @@ pub(crate) async fn run(ns: &Namespace, line: &str) -> Outcome<Done> {
 
 pub(crate) async fn until_exchange(ns: &Namespace, set: &str, target: SideName, stage: Stage) -> Outcome {
     let is_there = |exchange: &Exchange| exchange.target == target && exchange.stage == stage;
-    let look = |ledger: &guardian_core::ledger::Ledger| {
+    let look = |ledger: &guardian_ledger::Ledger| {
         ledger
             .state
             .exchange()
@@ -67,7 +67,7 @@ async fn killed_at(ns: &Namespace, command: &str, stages: &str) -> Outcome {
 pub(crate) async fn until_at_rest(ns: &Namespace, set: &str) -> Outcome {
     let settled = patiently(async || ns.settled(set).await).await?;
     let pods = settled.status.map_or(0, |status| usize::try_from(status.replicas).unwrap_or_default());
-    let has_rejoined = |ledger: &guardian_core::ledger::Ledger| {
+    let has_rejoined = |ledger: &guardian_ledger::Ledger| {
         let state = &ledger.state;
         if state.answered.len() == pods && state.episodes.is_empty() { Ok(()) } else { Err(format!("{:?}", state.episodes)) }
     };

@@ -1,7 +1,7 @@
 //! A migration moves and deletes only the database's own files.
 
-use guardian_core::ledger::SideName;
 use guardian_e2e::{Outcome, namespace};
+use guardian_ledger::SideName;
 
 use super::OFFICIAL;
 use super::execution::{WITHIN, major_version, migrate, run, with_release};

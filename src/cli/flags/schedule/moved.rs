@@ -1,7 +1,7 @@
 //! Has the backups of a database follow it to a StatefulSet with another name.
 
 use clap::{Args as _, FromArgMatches as _};
-use guardian_core::backup::rescheduling;
+use guardian_backup::rescheduling;
 
 use super::ScheduleFlags;
 use crate::ops::backup::schedule;

@@ -1,7 +1,7 @@
 //! `guardian restore dump --set-aside`: restores a database whose server cannot start, or cannot be dumped.
 
-use guardian_core::backup::rights::Rights;
-use guardian_core::exchange::VolumeChoices;
+use guardian_backup::exchange::VolumeChoices;
+use guardian_backup::rights::Rights;
 
 use super::Args;
 use crate::cli::flags::target;

@@ -1,8 +1,8 @@
 //! `guardian status`, the dashboard and the chat show the same problems, whatever the ledger and the pods say.
 
-use guardian_core::notification::{Outbox, Style};
-use guardian_core::problem::{AFTER_WAIT, Entry, Problem};
-use guardian_core::reason::Hold;
+use guardian_policy::reason::WaitReason;
+use guardian_status::notification::{Outbox, Style};
+use guardian_status::problem::{AFTER_WAIT, Entry, Problem};
 use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
 
@@ -26,8 +26,8 @@ fn backups() -> impl Strategy<Value = BTreeMap<&'static str, Value>> {
 
 fn holds() -> impl Strategy<Value = Vec<Value>> {
     let to_json =
-        |hold: Hold| json!({"scenario": "test", "reason": hold.as_str(), "why": format!("why {hold}"), "since": LONG_AGO});
-    prop::collection::vec(select(Hold::ALL.to_vec()).prop_map(to_json), 0..3)
+        |hold: WaitReason| json!({"scenario": "test", "reason": hold.as_str(), "why": format!("why {hold}"), "since": LONG_AGO});
+    prop::collection::vec(select(WaitReason::ALL.to_vec()).prop_map(to_json), 0..3)
 }
 
 prop_compose! {

@@ -1,6 +1,6 @@
 //! Stores the write-ahead log and base backups of one server, and records nothing in the ledger.
 
-use guardian_core::backup::postgres::{Archive, Base, Entry, Facts, Log, Merge, Position, replayable};
+use guardian_backup::postgres::{Archive, Base, Entry, Facts, Log, Merge, Position, replayable};
 use tokio::io::{self, AsyncWrite, AsyncWriteExt as _, BufReader, BufWriter};
 use tokio::net::UnixStream;
 use tokio_util::sync::CancellationToken;

@@ -1,7 +1,7 @@
 //! The formats of files on their way. They leave the server as the rows of `COPY ... (FORMAT binary)`, and are stored as a plain tar
 //! archive, which any user can unpack.
 
-use guardian_core::backup::postgres::Lineage;
+use guardian_backup::postgres::Lineage;
 use tar::{EntryType, Header};
 use tokio::io::{self, AsyncBufRead, AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 

@@ -1,8 +1,8 @@
 //! The PVCs of the first pod, in the restore of a whole StatefulSet. They keep their names, because the database will use them. So with
 //! `--of`, a StorageClass can give them the folders of a database that still runs.
 
-use guardian_core::copy::first_look::FirstLook;
-use guardian_core::copy::{ClaimsIn, possible_claims};
+use guardian_backup::copy::first_look::FirstLook;
+use guardian_backup::copy::{ClaimsIn, possible_claims};
 use guardian_objects::{Claim, named};
 use jiff::Timestamp;
 use serde_json::json;

@@ -13,7 +13,7 @@ mod random;
 
 use std::fs;
 
-use guardian_core::backup::postgres::{Archive, Log};
+use guardian_backup::postgres::{Archive, Log};
 use jiff::Timestamp;
 use local::{Directory, Postgres, RESTORED, Volume, shell};
 

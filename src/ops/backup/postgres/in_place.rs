@@ -5,13 +5,13 @@
 
 use std::time::Duration;
 
-use guardian_core::backup::jobs::Limits;
-use guardian_core::backup::postgres::Facts;
-use guardian_core::backup::postgres::placeholder::{PLACEHOLDER, Restoring, placeholder};
-use guardian_core::copy::{FirstPod, Purpose};
-use guardian_core::ledger::Verdict;
-use guardian_core::reason;
+use guardian_backup::copy::{FirstPod, Purpose};
+use guardian_backup::jobs::Limits;
+use guardian_backup::postgres::Facts;
+use guardian_backup::postgres::placeholder::{PLACEHOLDER, Restoring, placeholder};
+use guardian_ledger::Verdict;
 use guardian_objects::{Claim, Pod, StatefulSet, named, names, quantity};
+use guardian_policy::reason;
 use kube::api::{Patch, PatchParams};
 use serde_json::{Value, json};
 use tokio::io::AsyncReadExt as _;
@@ -35,7 +35,7 @@ use crate::plumbing::runner::Runner;
 use crate::plumbing::set::Set;
 use crate::plumbing::wait::{self, Found};
 
-const STARTED: &str = guardian_core::backup::postgres::scripts::STARTED;
+const STARTED: &str = guardian_backup::postgres::scripts::STARTED;
 /// The annotation of a StatefulSet with the moment to which it was restored.
 const RESTORED_TO: &str = "stateful-guardian.io/restored-to";
 /// How long a volume may take to grow, before the restore is tried on what there is.

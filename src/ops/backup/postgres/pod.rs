@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use guardian_backup::copy::first_look::{FirstLook, LookingPod};
+use guardian_backup::copy::{self, Purpose, REPLAY, REPLAY_CONTAINER, Replay, Request, Running, Source};
+use guardian_backup::jobs::Limits;
+use guardian_backup::postgres::Recovery;
+use guardian_backup::postgres::placeholder::{PLACEHOLDER, placeholder};
 use guardian_cluster::if_unchanged;
-use guardian_core::backup::jobs::Limits;
-use guardian_core::backup::postgres::Recovery;
-use guardian_core::backup::postgres::placeholder::{PLACEHOLDER, placeholder};
-use guardian_core::copy::first_look::{FirstLook, LookingPod};
-use guardian_core::copy::{self, Purpose, REPLAY, REPLAY_CONTAINER, Replay, Request, Running, Source};
 use guardian_objects::{Claim, Condition, ContainerStatus, Object, Pod, Refusal, named, names};
 use serde_json::json;
 use tokio::time::Instant;

@@ -1,8 +1,8 @@
 //! Proves that the archive restores to a moment, and then deletes what the window no longer needs.
 
-use guardian_core::backup::postgres::{Mark, Recovery};
-use guardian_core::backup::steps::{PROOF, REPLAY, RETENTION};
-use guardian_core::copy::Purpose;
+use guardian_backup::copy::Purpose;
+use guardian_backup::postgres::{Mark, Recovery};
+use guardian_ledger::backup_steps::{PROOF, REPLAY, RETENTION};
 use guardian_objects::quantity::counted;
 use tokio::io::AsyncWriteExt as _;
 use tokio::net::UnixStream;

@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use guardian_core::backup::postgres::replayable::Stop;
-use guardian_core::backup::postgres::wal::position_text;
-use guardian_core::backup::postgres::{BASE_FILE, Mark, Recovery};
+use guardian_backup::postgres::replayable::Stop;
+use guardian_backup::postgres::wal::position_text;
+use guardian_backup::postgres::{BASE_FILE, Mark, Recovery};
 use guardian_objects::quantity::counted;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, BufReader};
 use tokio::time::timeout;
@@ -20,7 +20,7 @@ use crate::plumbing::exec::{ExecError, has_unknown_outcome};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::{Excerpt, printable};
 
-const SCRIPT: &str = guardian_core::backup::postgres::scripts::REPLAY;
+const SCRIPT: &str = guardian_backup::postgres::scripts::REPLAY;
 /// The line with which a step says that it needs no more input.
 const ENDED: &str = "ended";
 /// The line with which a step that fails blames the archive.

@@ -1,7 +1,7 @@
 //! The archive of one StatefulSet in its repository, and the two ways in which its log is read: as files, and as records.
 
-use guardian_core::backup::postgres::wal::Record;
-use guardian_core::backup::postgres::{self, Archive, Entry, History, LOG_FILE, Piece, Stretch};
+use guardian_backup::postgres::wal::Record;
+use guardian_backup::postgres::{self, Archive, Entry, History, LOG_FILE, Piece, Stretch};
 use tokio::io::{self, AsyncBufReadExt as _, AsyncWrite, BufReader};
 use tokio::net::UnixStream;
 use tokio_util::sync::CancellationToken;

@@ -1,9 +1,9 @@
-//! Stores the log that is only on the volumes of servers that do not run. `guardian_core::backup::postgres::rescue` decides.
+//! Stores the log that is only on the volumes of servers that do not run. `guardian_backup::postgres::rescue` decides.
 
 mod volumes;
 
-use guardian_core::backup::postgres::rescue::Rescue;
-use guardian_core::backup::postgres::{Entry, Facts, Log, scripts};
+use guardian_backup::postgres::rescue::Rescue;
+use guardian_backup::postgres::{Entry, Facts, Log, scripts};
 use jiff::Timestamp;
 use tokio::io::{self, AsyncBufReadExt as _, AsyncReadExt as _, BufReader, DuplexStream};
 use tokio::net::UnixStream;

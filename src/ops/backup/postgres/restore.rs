@@ -1,8 +1,8 @@
 //! A restore to a moment: what both kinds begin with, and the one into a pod beside the StatefulSet.
 
-use guardian_core::backup::postgres::placeholder::Restoring;
-use guardian_core::backup::postgres::{Archive, Recovery};
-use guardian_core::copy::{self, FirstPod, Purpose, Replay};
+use guardian_backup::copy::{self, FirstPod, Purpose, Replay};
+use guardian_backup::postgres::placeholder::Restoring;
+use guardian_backup::postgres::{Archive, Recovery};
 use guardian_objects::{Pod, Refusal};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Namespace;

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use guardian_core::backup::DUMP;
-use guardian_core::backup::postgres::keep::{self, SHARE};
-use guardian_core::backup::postgres::{self, Facts};
-use guardian_core::lifecycle::command::{self, Command, Refused};
-use guardian_core::policy::{Hook, Policy, Program, Target, When};
+use guardian_backup::postgres::keep::{self, SHARE};
+use guardian_backup::postgres::{self, Facts};
+use guardian_lifecycle::command::{self, Command, Refused};
 use guardian_objects::names;
+use guardian_policy::tasks::DUMP;
+use guardian_policy::{Hook, Policy, Program, Target, When};
 use tokio::io::DuplexStream;
 use tokio_util::sync::CancellationToken;
 

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use guardian_core::backup::postgres::Archive;
-use guardian_core::backup::postgres::transactions::whole_id;
-use guardian_core::backup::postgres::wal::{Event, Record};
+use guardian_backup::postgres::Archive;
+use guardian_backup::postgres::transactions::whole_id;
+use guardian_backup::postgres::wal::{Event, Record};
 use guardian_objects::StatefulSet;
 use jiff::{SignedDuration, Timestamp};
 use tokio_util::sync::CancellationToken;

@@ -1,9 +1,10 @@
 //! `guardian backup log` and `guardian backup base`: they archive the primary of a StatefulSet, and record the window in its ledger.
 
-use guardian_core::backup::postgres::{Archive, BaseSchedule};
-use guardian_core::backup::steps::{self, BASE, LOG, MERGE};
-use guardian_core::backup::stored::Hosts;
-use guardian_core::copy::FirstPod;
+use guardian_backup::copy::FirstPod;
+use guardian_backup::loss::compare_with_repository;
+use guardian_backup::postgres::{Archive, BaseSchedule};
+use guardian_backup::stored::Hosts;
+use guardian_ledger::backup_steps::{self, BASE, LOG, MERGE};
 use guardian_objects::quantity::counted;
 
 use super::archiver::{self, Archiver};
@@ -32,7 +33,7 @@ pub(crate) async fn log(set: &Set, settings: &Settings) -> Result<String, Failur
     let ended = ended.await;
     let record = step::record(LOG, settings.reason(), &ended);
     let recorded = set.note(|ledger| {
-        settings.schedules.iter().for_each(|(step, at)| ledger.state.expect_step(step, at, steps::generation(), began));
+        settings.schedules.iter().for_each(|(step, at)| ledger.state.expect_step(step, at, backup_steps::generation(), began));
         ledger.end_log(began, window.clone(), &record);
         damage::note(&mut ledger.state, &ended, began);
     });
@@ -89,7 +90,7 @@ pub(crate) async fn begin<'a>(
     let archive = repository.archive().await?;
     if let Some(identity) = identity.filter(|identity| archive.identities().all(|(known, _)| known != identity)) {
         let backups = repository.restic.list(&Hosts::of(&set.full_name())).await?;
-        let ledger = set.note(|ledger| ledger.state.compare_with_repository(&identity, &backups, &archive)).await?;
+        let ledger = set.note(|ledger| compare_with_repository(&mut ledger.state, &identity, &backups, &archive)).await?;
         ledger.state.advice_for_lost_data(&set.namespace, set.name()).inspect(|advice| say!("Warning: {advice}"));
     }
     let claims = set.cluster.claims(&set.namespace).await.unwrap_or_default();

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use guardian_core::backup::postgres::transactions::{Catalogue, Finder, Transaction, UNSEEN};
-use guardian_core::backup::postgres::{Archive, Facts};
-use guardian_core::backup::stored::NOTE_FILE;
+use guardian_backup::postgres::transactions::{Catalogue, Finder, Transaction, UNSEEN};
+use guardian_backup::postgres::{Archive, Facts};
+use guardian_backup::stored::NOTE_FILE;
 use jiff::Timestamp;
 use serde::Serialize;
 

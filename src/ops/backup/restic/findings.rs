@@ -1,8 +1,8 @@
-//! Finds out whether a repository or a snapshot is whole, and stores the findings. `guardian_core::backup::damage` reads them.
+//! Finds out whether a repository or a snapshot is whole, and stores the findings. `guardian_backup::damage` reads them.
 
-use guardian_core::backup::contents::{Contents, Scanner};
-use guardian_core::backup::damage::{self, Finding};
-use guardian_core::backup::stored::{Backup, DUMP_FILE, NOTE_FILE};
+use guardian_backup::contents::{Contents, Scanner};
+use guardian_backup::damage::{self, Finding};
+use guardian_backup::stored::{Backup, DUMP_FILE, NOTE_FILE};
 use tokio::io::{self, AsyncWriteExt as _};
 use tokio::net::UnixStream;
 use tokio_util::io::InspectWriter;

@@ -6,8 +6,8 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
-use guardian_core::backup::damage;
-use guardian_core::backup::repository::{Omission, Requests};
+use guardian_backup::damage;
+use guardian_backup::repository::{Omission, Requests};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tokio::io::{self, AsyncBufReadExt as _, AsyncWrite, BufReader, Split};

@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use guardian_core::authoring::{Format, Reading, Source};
-use guardian_core::finding::{Finding, Severity};
-use guardian_core::in_place;
-use guardian_core::lifecycle::Inspected;
-use guardian_core::persistence::Volumes;
-use guardian_core::policy::Condition;
+use guardian_admission::in_place;
+use guardian_advice::authoring::{Format, Reading, Source};
+use guardian_ledger::Inspected;
 use guardian_objects::Pod;
+use guardian_policy::Condition;
+use guardian_policy::finding::{Finding, Severity};
+use guardian_recognition::persistence::Volumes;
 
 use super::Subject;
 use crate::ops::check::findings::{self, shown};

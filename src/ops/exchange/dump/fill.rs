@@ -1,12 +1,12 @@
 //! Creates the new data from a dump. The chart's first start creates an empty database in a hidden pod, which then loads the dump.
 
-use guardian_core::backup::inventory::Inventory;
-use guardian_core::backup::{LOAD, VERIFY};
-use guardian_core::exchange::migration::FirstStart;
-use guardian_core::exchange::{HiddenPod, Server};
-use guardian_core::ledger::{Exchange, SideName};
-use guardian_core::policy::Policy;
+use guardian_backup::exchange::migration::{self, FirstStart};
+use guardian_backup::exchange::{self, HiddenPod, Server};
+use guardian_backup::inventory::Inventory;
+use guardian_ledger::{Exchange, SideName};
 use guardian_objects::{Pod, StatefulSet};
+use guardian_policy::Policy;
+use guardian_policy::tasks::{LOAD, VERIFY};
 use tokio::io;
 
 use super::find_backup;
@@ -26,7 +26,7 @@ pub(super) struct Loading(pub(super) Option<Chosen>);
 pub(super) fn hidden_pod(driver: &Driver, server: Server<'_>, policy: &Policy, stored: &StatefulSet) -> HiddenPod {
     let exchange = &driver.exchange;
     let pod = HiddenPod::of_new_server(server, policy, exchange, &driver.pod_name(worker::NEW_SERVER));
-    let mounts = exchange.first_data_mounts(server);
+    let mounts = exchange::first_data_mounts(exchange, server);
     let allowance = driver.allowance(server, std::slice::from_ref(stored));
     pod.with_mounts(&mounts).preparing(exchange, &mounts).within(&allowance)
 }
@@ -51,17 +51,17 @@ impl Filling for Loading {
         let hidden = HiddenServer::start(driver, pod, database, FirstStart::Unknown).await?;
 
         let mut filled = exchange.clone();
-        filled.add_reported_folders(server, &hidden.inventory(false).await?.survey.folders)?;
+        exchange::add_reported_folders(&mut filled, server, &hidden.inventory(false).await?.survey.folders)?;
         load(&hidden, chosen).await?;
         let restored = check(&hidden, &chosen.inventory).await?;
         carry_settings(&hidden).await?;
         hidden.shut_down(&restored).await?;
-        filled.note_identity(SideName::New, &restored);
+        migration::note_identity(&mut filled, SideName::New, &restored);
         Ok(filled)
     }
 
     async fn confirm(&self, exchange: &Exchange, set: &Set) -> Result<Found<()>, Failure> {
-        let first = exchange.side(exchange.target).first_pod();
+        let first = exchange::first_pod(exchange.side(exchange.target));
         let pod = set.cluster.read::<Pod>(&set.namespace, &first).await?.filter(|pod| !pod.is_deleted());
         if exchange.returns_to_damaged_files() {
             return Ok(Found::when(pod.is_some()));
@@ -72,7 +72,7 @@ impl Filling for Loading {
         }
         let asked = async { database.inventory(&database.primary().await?, false).await };
         match asked.await {
-            Ok(inventory) => Ok(Found::Done(exchange.require_restored(&inventory)?)),
+            Ok(inventory) => Ok(Found::Done(exchange::require_restored(exchange, &inventory)?)),
             Err(error) => Ok(Found::Pending(format!("the database may be down: {error}"))),
         }
     }

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use guardian_core::backup::inventory::Inventory;
-use guardian_core::exchange::{self, DumpRestore, MemberPod, NeededRoom, Server, VolumeFiles};
-use guardian_core::ledger::{Exchange, Replay, RestoredBackup, SideName, State};
+use guardian_backup::exchange::{self, DumpRestore, MemberPod, NeededRoom, Server, VolumeFiles};
+use guardian_backup::inventory::Inventory;
+use guardian_ledger::{Exchange, Replay, RestoredBackup, SideName, State};
 use guardian_objects::{Claim, Pod, StorageClass, named, names};
 use tokio::time::timeout;
 
@@ -124,7 +124,7 @@ async fn check(driver: &mut Driver, restore: &DumpRestore<'_>, needed: NeededRoo
     let server = templates.server(&driver.exchange, SideName::New, 0)?;
     let pod = hidden_pod(driver, server, restore.policy, restore.server.set);
     driver.check_namespace(&templates, vec![pod.manifest], Vec::new()).await?;
-    let mounted = Vec::from_iter(driver.exchange.first_data_mounts(server).into_iter().map(|mount| mount.claim));
+    let mounted = Vec::from_iter(exchange::first_data_mounts(&driver.exchange, server).into_iter().map(|mount| mount.claim));
     driver.check_nodes(&templates, &mounted, &[]).await?;
 
     let found = look_at_volumes(driver, &templates).await?;
@@ -138,7 +138,7 @@ async fn check(driver: &mut Driver, restore: &DumpRestore<'_>, needed: NeededRoo
             say!("Warning: {warning}.");
         }
     }
-    driver.exchange.note_files_in_place(&found);
+    exchange::note_files_in_place(&mut driver.exchange, &found);
     let servers = templates.servers(&driver.exchange, SideName::Old);
     Ok(exchange::volume_plan(&driver.exchange, &servers, &servers, &found))
 }
@@ -181,7 +181,7 @@ fn describe(set: &Set, exchange: &Exchange, chosen: &Chosen, state: &State, volu
     lines.extend(volumes);
     lines.push(format!("{} returns to the files that are set aside.", exchange.command("undo", &set.namespace)));
     if set.object.is_ordered() && set.object.replicas() > 1 {
-        let first = exchange.old.first_pod();
+        let first = exchange::first_pod(&exchange.old);
         lines.push(format!(
             "Warning: after an undo or a failed load, the other pods start only if {first} does (OrderedReady). Dump any of them first \
              whose data you may need."

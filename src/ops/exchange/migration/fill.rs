@@ -1,15 +1,15 @@
 //! Creates the new data of a migration. The old server runs once more, hidden from its clients, and writes a dump to the new volume.
 //! Then the new server creates its own files, and loads that dump. No data leaves the pods.
 
-use guardian_core::backup::inventory::Inventory;
-use guardian_core::backup::{DUMP, LOAD};
-use guardian_core::copy::first_look::{FirstLook, LookingPod};
-use guardian_core::exchange::migration::{self, FirstStart};
-use guardian_core::exchange::{HiddenPod, Server, VolumeStep};
-use guardian_core::ledger::{Exchange, SideName};
-use guardian_core::policy::Policy;
+use guardian_backup::copy::first_look::{FirstLook, LookingPod};
+use guardian_backup::exchange::migration::{self, FirstStart};
+use guardian_backup::exchange::{self, HiddenPod, Server, VolumeStep};
+use guardian_backup::inventory::Inventory;
+use guardian_ledger::{Exchange, SideName};
 use guardian_objects::quantity::counted;
 use guardian_objects::{Claim, ContainerStatus, Pod, StatefulSet, named};
+use guardian_policy::Policy;
+use guardian_policy::tasks::{DUMP, LOAD};
 use serde_json::json;
 
 use super::plan::policy_for;
@@ -17,8 +17,7 @@ use crate::ops::check;
 use crate::ops::exchange::database::Database;
 use crate::ops::exchange::hidden_server::HiddenServer;
 use crate::ops::exchange::templates::plain;
-use crate::ops::exchange::worker;
-use crate::ops::exchange::{Driver, Filling};
+use crate::ops::exchange::{Driver, Filling, worker};
 use crate::ops::new::stored;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::printable;
@@ -44,7 +43,7 @@ pub(super) fn hidden_pods(
     sets: &[StatefulSet],
 ) -> [HiddenPod; 2] {
     let exchange = &driver.exchange;
-    let mounts = exchange.first_data_mounts(new);
+    let mounts = exchange::first_data_mounts(exchange, new);
     let dumping = HiddenPod::of_server(old, &exchange.id, &driver.pod_name("old")).scheduled_like(new.set.pod_spec());
     let loading = HiddenPod::of_new_server(new, new_policy, exchange, &driver.pod_name(worker::NEW_SERVER));
     let pods = [dumping.with_programs_for(old_policy), loading];
@@ -67,7 +66,7 @@ async fn recreate_claims(driver: &Driver, server: Server<'_>, mut existing: Vec<
     let Driver { cluster, namespace, exchange, .. } = driver;
     existing.retain(|claim| !claim.is_unchecked());
     let missing = missing_claims(server, server.set.first_ordinal(), &existing);
-    let old_pod = format!("-{}", exchange.old.first_pod());
+    let old_pod = format!("-{}", exchange::first_pod(&exchange.old));
     let nearby_claims = exchange.old.claims.iter().filter(|claim| claim.ends_with(&old_pod)).cloned().collect();
     let pod = LookingPod { nearby_claims, ..LookingPod::like(server.set.pod_spec()) };
     let claims = NewClaims { cluster, namespace, name: &driver.object_name(), remedy: REMEDY };
@@ -100,14 +99,17 @@ impl Filling for Dumping {
         let first_start = first_process.map_or(FirstStart::None, FirstStart::EndsWith);
         let copy = HiddenServer::start(driver, new_pod, new, first_start).await?.load(&original).await?;
         let mut filled = exchange.clone();
-        filled.note_identity(SideName::Old, &original);
-        filled.note_identity(SideName::New, &copy);
+        migration::note_identity(&mut filled, SideName::Old, &original);
+        migration::note_identity(&mut filled, SideName::New, &copy);
         Ok(filled)
     }
 
     async fn confirm(&self, exchange: &Exchange, set: &Set) -> Result<Found<()>, Failure> {
-        let first =
-            set.cluster.read::<Pod>(&set.namespace, &exchange.side(exchange.target).first_pod()).await?.unwrap_or_default();
+        let first = set
+            .cluster
+            .read::<Pod>(&set.namespace, &exchange::first_pod(exchange.side(exchange.target)))
+            .await?
+            .unwrap_or_default();
         if !first.statuses().iter().any(ContainerStatus::is_running) {
             let why = first.why_unschedulable().map(|why| format!(". {why}")).unwrap_or_default();
             return Ok(Found::Pending(format!("the database is down until its pod has started{why}")));
@@ -118,7 +120,7 @@ impl Filling for Dumping {
             Ok(inventory) => inventory,
             Err(error) => return Ok(Found::Pending(format!("the database may be down: {error}"))),
         };
-        match exchange.is_data_of(exchange.target, &inventory) {
+        match migration::is_data_of(exchange, exchange.target, &inventory) {
             Some(true) => {}
             Some(false) => {
                 return Err(
@@ -137,8 +139,11 @@ impl HiddenServer<'_> {
     /// Writes the dump of the old server, and stops it. Returns its inventory.
     async fn dump(self, new: Server<'_>) -> Result<Inventory, Failure> {
         let driver @ Driver { cluster, namespace, exchange, .. } = self.worker.driver;
-        let prepare =
-            VolumeStep::Prepare.command(exchange, SideName::New, &HiddenPod::own_mounts(&exchange.first_data_mounts(new)));
+        let prepare = VolumeStep::Prepare.command(
+            exchange,
+            SideName::New,
+            &HiddenPod::own_mounts(&exchange::first_data_mounts(exchange, new)),
+        );
         if let Err(error) = worker::on_volumes(cluster, (namespace, self.worker.name(), self.database.container()), prepare).await
         {
             return Err(self.worker.explain_exec("the step `prepare`", &error).await);
@@ -147,7 +152,7 @@ impl HiddenServer<'_> {
         let file = HiddenPod::dump_file(exchange);
         let (omissions, original) = tokio::try_join!(self.run(DUMP, &file, &file), self.inventory(true))?;
         migration::require_accepted(&omissions, &exchange.accepted)?;
-        if exchange.is_data_of(SideName::Old, &original) == Some(false) {
+        if migration::is_data_of(exchange, SideName::Old, &original) == Some(false) {
             return Err("the hidden old server has other data than the one that was rehearsed".into());
         }
         // The next pod needs its room, and an undo its unlogged tables.
@@ -169,7 +174,7 @@ impl HiddenServer<'_> {
         let (copy, removed) = tokio::join!(self.inventory(true), remove_dump);
         let copy = copy?;
         removed?;
-        driver.tell(&format!("{} are equal.", counted(exchange.require_equal(original, &copy)?, "digest")));
+        driver.tell(&format!("{} are equal.", counted(migration::require_equal(exchange, original, &copy)?, "digest")));
         let rehearsed = exchange.rehearsed.clone().unwrap_or_default().differences;
         for difference in
             migration::differences(original, &copy).iter().filter(|difference| !rehearsed.contains(&difference.hash()))

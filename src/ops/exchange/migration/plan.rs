@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use guardian_core::backup::inventory::Inventory;
-use guardian_core::backup::{DUMP, LOAD, VERIFY};
-use guardian_core::copy::{Destination, OTHER_CLASS, Purpose, Request, Source};
-use guardian_core::draft::{self, Objects, Wishes};
-use guardian_core::exchange::{migration, recreation_steps};
-use guardian_core::policy::{self, Policy};
+use guardian_advice::draft::{self, Objects, Wishes};
+use guardian_backup::copy::{Destination, OTHER_CLASS, Purpose, Request, Source};
+use guardian_backup::exchange::{migration, recreation_steps};
+use guardian_backup::inventory::Inventory;
 use guardian_objects::{ConfigMap, Object, Secret, StatefulSet, named, of_kind};
+use guardian_policy::Policy;
+use guardian_policy::tasks::{DUMP, LOAD, VERIFY};
 
 use super::{Change, Migration};
 use crate::ops::check;
@@ -151,7 +151,7 @@ pub(super) fn policy_for(set: &StatefulSet, around: &[&Object], sources: &[&[Pol
         return Ok(policy.clone());
     }
     let map: ConfigMap = serde_saphyr::from_str(&draft::write(&Objects::new(set, around.to_vec()), Wishes::default())?.manifest)?;
-    let policy = policy::parse(map.name(), &map.data()).map_err(|invalid| invalid.to_string())?;
+    let policy = guardian_policy::parse(map.name(), &map.data()).map_err(|invalid| invalid.to_string())?;
     if policy.prepares_data() {
         let name = set.name();
         return Err(format!("StatefulSet {name} needs a policy that creates its cluster: `guardian new` writes it").into());

@@ -3,14 +3,13 @@
 use std::ops::Deref;
 use std::time::Duration;
 
-use guardian_core::copy::first_look::{FirstLook, LookingPod};
-use guardian_core::copy::{ClaimsIn, possible_claims};
-use guardian_core::exchange::migration::{self, Report};
-use guardian_core::exchange::{self, Server, VolumeChoices, VolumeFiles};
-use guardian_core::ledger::{Exchange, SideName};
-use guardian_core::policy::Policy;
-use guardian_core::recognition;
+use guardian_backup::copy::first_look::{FirstLook, LookingPod};
+use guardian_backup::copy::{ClaimsIn, possible_claims};
+use guardian_backup::exchange::migration::{self, Report};
+use guardian_backup::exchange::{self, Server, VolumeChoices, VolumeFiles};
+use guardian_ledger::{Exchange, SideName};
 use guardian_objects::{Claim, Object, Pod, StatefulSet, named, of_kind};
+use guardian_policy::Policy;
 use serde_json::json;
 
 use super::fill::{REMEDY, hidden_pods, missing_claims};
@@ -48,7 +47,7 @@ impl Prepared {
         let new = new_sets(plan, &options.change, &members, &old)?;
         let new_policies = new.iter().map(|set| policy_of(set, &plan.policies, namespace).cloned()).collect::<Result<_, _>>()?;
         let mut old_side = begin::planned(&members, &plan.inventory.survey.folders, options.volumes)?;
-        old_side.note_identity(SideName::Old, &plan.inventory);
+        migration::note_identity(&mut old_side, SideName::Old, &plan.inventory);
         let release = matches!(options.change, Change::Release(..)).then(|| plan.release.clone());
         if let Some(release) = &release {
             exchange::refuse_dropped(&set.object, release, &plan.needed)?;
@@ -132,7 +131,7 @@ impl Prepared {
         };
         let found = driver.look_at_running_pods().await?;
         exchange::refuse_foreign_files(&of_old, &found)?;
-        driver.exchange.note_files_in_place(&found);
+        exchange::note_files_in_place(&mut driver.exchange, &found);
         let dump_claim = self.check_volumes(&mut driver, report, &found).await?;
         let begun = async {
             self.create_claims(&mut driver, dump_claim).await?;
@@ -163,10 +162,10 @@ impl Prepared {
     async fn check_volumes(&self, driver: &mut Driver, report: &Report, found: &[VolumeFiles]) -> Result<Option<Claim>, Failure> {
         let Set { cluster, namespace, .. } = &self.set;
         let mut claims = cluster.claims(namespace).await?;
-        driver.exchange.note_existing_claims(&claims);
+        exchange::note_existing_claims(&mut driver.exchange, &claims);
         claims.extend(self.added_claims(&driver.exchange, &claims));
         let [_, new] = self.primaries(&driver.exchange)?;
-        let spill = driver.exchange.plan_room(new, report.room, found, &claims, namespace)?;
+        let spill = exchange::plan_room(&driver.exchange, new, report.room, found, &claims, namespace)?;
         self.check(driver, None).await?;
         if let Some(spill) = &spill {
             driver.exchange.dump_claim = Some(spill.claim.name().to_owned());
@@ -188,10 +187,10 @@ impl Prepared {
         // What an earlier attempt has not seen empty is still new.
         existing.retain(|claim| !claim.is_unchecked());
         let wanted = Vec::from_iter(missing_claims(new, new.set.first_ordinal(), &existing).into_iter().chain(dump_claim));
-        let mounts = servers.into_iter().flat_map(|server| exchange.first_data_mounts(server));
+        let mounts = servers.into_iter().flat_map(|server| exchange::first_data_mounts(&exchange, server));
         let mut mounted: Vec<String> = mounts.map(|mount| mount.claim).chain(exchange.dump_claim.clone()).collect();
         mounted.dedup();
-        let server = cluster.read::<Pod>(namespace, &exchange.old.first_pod()).await?.unwrap_or_default();
+        let server = cluster.read::<Pod>(namespace, &exchange::first_pod(&exchange.old)).await?.unwrap_or_default();
         let look = FirstLook::with_one_pod(wanted.clone(), LookingPod::beside(&server, new.set.pod_spec(), &existing));
         let claims = NewClaims { cluster, namespace, name: &format!("{}-migration", self.set.name()), remedy: REMEDY };
         driver.exchange.created_claims.extend(wanted.iter().map(|claim| claim.name().to_owned()));
@@ -241,7 +240,7 @@ fn new_sets(plan: &Plan, change: &Change<'_>, members: &[Member], old: &[Statefu
     let release = Vec::from_iter(&plan.release);
     let find = |name: &str| named(of_kind::<StatefulSet>(&plan.release), name);
     let primary = find(&plan.set).ok_or("the release lacks the new StatefulSet")?;
-    let replicas = recognition::group(primary, &release).into_iter().filter(|name| *name != plan.set).filter_map(find);
+    let replicas = guardian_recognition::group(primary, &release).into_iter().filter(|name| *name != plan.set).filter_map(find);
     Ok([primary].into_iter().chain(replicas).cloned().collect())
 }
 

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use guardian_backup::exchange::DiskUsage;
+use guardian_backup::exchange::migration::{Report, Times};
 use guardian_cluster::exec::Usage;
-use guardian_core::backup::inventory::in_units;
-use guardian_core::backup::{DUMP, LOAD, VERIFY};
-use guardian_core::exchange::DiskUsage;
-use guardian_core::exchange::migration::{Report, Times};
+use guardian_objects::quantity::in_units;
+use guardian_policy::tasks::{DUMP, LOAD, VERIFY};
 use tokio::io::{self, duplex};
 use tokio::time::Instant;
 use tokio_util::io::InspectReader;

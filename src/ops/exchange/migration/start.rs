@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use guardian_core::exchange::migration::{self, StartFailure};
-use guardian_core::exchange::pulling_pod;
+use guardian_backup::exchange::migration::{self, StartFailure};
+use guardian_backup::exchange::pulling_pod;
 use guardian_objects::Pod;
 use kube::api::LogParams;
 

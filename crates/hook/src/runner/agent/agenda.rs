@@ -14,8 +14,8 @@ use crate::protocol::{Agenda, Collected, Family, Repeated, RunResult, Sample, Ta
 use crate::runner::collect;
 use crate::runner::environment::{self, Environment};
 use crate::runner::files::errno_in_words;
+use crate::runner::folder::{Pod, RunnerFolder};
 use crate::runner::fork::{Forked, fork};
-use crate::runner::home::{Home, Pod};
 use crate::runner::stdio::{self, line};
 
 /// A command that takes at least this long, in milliseconds, is slow: from then on, it runs separately from the fast ones.
@@ -112,13 +112,13 @@ impl Schedule {
     }
 
     /// Starts the probes that are due, at most one per lane.
-    pub(super) fn start_due(&mut self, home: &Home, pod: &Pod, env: &Environment, memory: u64, now: u64) {
+    pub(super) fn start_due(&mut self, folder: &RunnerFolder, pod: &Pod, env: &Environment, memory: u64, now: u64) {
         for lane in [Lane::Role, Lane::Quick, Lane::Slow] {
             let Some(at) = self.first(lane).filter(|at| self.questions.get(*at).is_some_and(|q| q.due <= now)) else { continue };
             let Some(question) = self.questions.get_mut(at) else { continue };
             let mut env = env.clone();
             environment::set(&mut env, &self.env);
-            match ProbeProcess::start((home, pod), &env, &question.asked, memory, now) {
+            match ProbeProcess::start((folder, pod), &env, &question.asked, memory, now) {
                 Ok(process) => question.process = Some(process),
                 Err(e) => question.answered(question.unstarted(errno_in_words(e), now), 0, now),
             }
@@ -224,8 +224,8 @@ impl Answer {
 }
 
 /// Runs a probe, and returns the answer as a line of JSON, followed by the text for Prometheus.
-fn answer((home, pod): (&Home, &Pod), env: &Environment, asked: &Repeated, memory: u64) -> Vec<u8> {
-    let sample = collect::ask(home, env, &asked.probe, memory, &|| ());
+fn answer((folder, pod): (&RunnerFolder, &Pod), env: &Environment, asked: &Repeated, memory: u64) -> Vec<u8> {
+    let sample = collect::ask(folder, env, &asked.probe, memory, &|| ());
     let whole = sample.result == RunResult::Exited { code: 0 } && sample.stdout.dropped == 0;
     let text = asked.metric.as_ref().filter(|_| whole).and_then(|family| exposed(family, &sample.stdout.text, pod));
     let mut answer = line(&Collected::Probe(sample));
@@ -251,7 +251,7 @@ fn exposed(family: &Family, output: &str, pod: &Pod) -> Option<String> {
 impl ProbeProcess {
     /// Starts a child process. Its end of the socket is its standard input and output, so if the agent exits or drops the probe,
     /// the child loses its client and ends.
-    fn start(place: (&Home, &Pod), env: &Environment, asked: &Repeated, memory: u64, now: u64) -> Result<Self, Errno> {
+    fn start(place: (&RunnerFolder, &Pod), env: &Environment, asked: &Repeated, memory: u64, now: u64) -> Result<Self, Errno> {
         let (socket, theirs) = socketpair(AddressFamily::UNIX, SocketType::STREAM, SocketFlags::CLOEXEC, None)?;
         fcntl_setfl(&socket, OFlags::NONBLOCK)?;
         match fork(&theirs)? {

@@ -10,7 +10,7 @@ use rustix::net::{SendFlags, Shutdown, send, shutdown};
 
 use super::agenda::Schedule;
 use super::page::{Page, Piece};
-use crate::runner::home::Pod;
+use crate::runner::folder::Pod;
 
 /// How long a connection may take in total, in milliseconds. The answers have only a few kilobytes.
 pub(super) const WITHIN_MS: u64 = 5_000;

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use super::agenda::{Schedule, ScheduledProbe};
 use crate::metric::{Text, UP};
 use crate::protocol::{COLLECT_PATH, Collected, METRICS_PATH, Working};
-use crate::runner::home::Pod;
+use crate::runner::folder::Pod;
 use crate::runner::stdio::line;
 
 /// A page that is being sent.

@@ -15,7 +15,7 @@ use crate::protocol::{MAX_COMPLAINT, MAX_PROBE_MEMORY, Monitor, Probe, Tail};
 use crate::runner::clock::{monotonic_ms, timespec};
 use crate::runner::environment::{self, Environment};
 use crate::runner::files::{Durability, READABLE, nanos, put};
-use crate::runner::home::Home;
+use crate::runner::folder::RunnerFolder;
 use crate::runner::proc::{self, SESSION};
 use crate::runner::process::{TICK_MS, children, has_children, is_orphaned};
 use crate::runner::run::prepare;
@@ -61,8 +61,8 @@ pub(super) struct Child {
 }
 
 impl Child {
-    pub(super) fn start(home: &Home, env: &Environment, monitor: &Monitor) -> Option<Self> {
-        let lock = open(home.directory(), OFlags::RDONLY | OFlags::CLOEXEC, Mode::empty()).ok()?;
+    pub(super) fn start(folder: &RunnerFolder, env: &Environment, monitor: &Monitor) -> Option<Self> {
+        let lock = open(folder.directory(), OFlags::RDONLY | OFlags::CLOEXEC, Mode::empty()).ok()?;
         flock(&lock, FlockOperation::NonBlockingLockExclusive).ok()?;
         let mut env = env.clone();
         environment::set(&mut env, &monitor.env);
@@ -70,11 +70,11 @@ impl Child {
         let (output, its_output) = pipe_with(PipeFlags::CLOEXEC).ok()?;
         // Nobody reads this pipe before the end, so what does not fit is lost.
         let (errors, its_errors) = pipe_with(PipeFlags::CLOEXEC | PipeFlags::NONBLOCK).ok()?;
-        let error_file = home.file(ERROR_FILE);
+        let error_file = folder.file(ERROR_FILE);
         fcntl_setfl(&input, OFlags::NONBLOCK).ok()?;
         fcntl_setfl(&output, OFlags::NONBLOCK).ok()?;
         set_child_subreaper(Some(getpid())).ok()?;
-        let script = home.run_script(&format!("probe-{}-{}", getpid().as_raw_pid(), nanos()));
+        let script = folder.run_script(&format!("probe-{}-{}", getpid().as_raw_pid(), nanos()));
         let program = prepare(&script, &env, &monitor.program).map(|program| program.limited_to(Some(MAX_PROBE_MEMORY)));
         match program.and_then(|program| program.spawn([&its_input, &its_output, &its_errors].map(|end| Some(end.as_fd())))) {
             Ok(session) => Some(Self {

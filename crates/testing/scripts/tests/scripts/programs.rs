@@ -67,7 +67,7 @@ fn no_watched_program_is_called_with_a_variable_in_front() {
 /// The stage `programs` repeats these steps with each fault.
 #[test]
 fn the_steps_of_an_exchange_check_their_programs() {
-    let text = standalone_script(&repository().join("crates/core/src/exchange/volumes.sh")).unwrap();
+    let text = standalone_script(&repository().join("crates/backup/src/exchange/volumes.sh")).unwrap();
     let step = |arguments: &str| {
         Script::from_text(&text.replacen('\n', &format!("\nset -- {arguments} old /data pg\n"), 1))
             .stub("sync", "")

@@ -1,6 +1,6 @@
 //! Approvals: whose permission is checked, what is recorded before the answer, and what happens without an approval.
 
-use guardian_core::policy::Approval;
+use guardian_policy::Approval;
 use guardian_testing::Fault;
 use tokio::time::Instant;
 

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use guardian_core::backup::postgres::transactions::Transaction;
+use guardian_backup::postgres::transactions::Transaction;
 use jiff::{SignedDuration, Timestamp};
 
 use super::super::replay::{Replayer, Target};
@@ -103,7 +103,7 @@ async fn what_no_replay_can_pass_fails_each_run_and_ends_the_window_also_if_it_i
         world.log().await.unwrap();
         let archive = world.archive().await;
         assert!(archive.growing_window(INSTALLATION).unwrap_err().contains(words));
-        let weekly = guardian_core::backup::postgres::BaseSchedule { times: "0 3 * * * UTC", is_weekly: true };
+        let weekly = guardian_backup::postgres::BaseSchedule { times: "0 3 * * * UTC", is_weekly: true };
         assert!(archive.last_window(INSTALLATION) == before && archive.is_base_due(INSTALLATION, weekly, world.now()));
         world.base().await;
     }

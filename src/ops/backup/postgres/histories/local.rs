@@ -6,8 +6,8 @@ use std::io::Write as _;
 use std::process::{self, Stdio};
 
 use futures::FutureExt as _;
-use guardian_core::backup::damage::{self, Finding};
-use guardian_core::backup::postgres::{Archive, Entry, Facts};
+use guardian_backup::damage::{self, Finding};
+use guardian_backup::postgres::{Archive, Entry, Facts};
 use serde_json::json;
 use tokio::io::{self, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, DuplexStream};
 use tokio::net::UnixStream;

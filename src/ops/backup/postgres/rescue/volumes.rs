@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use guardian_core::backup::jobs::Limits;
-use guardian_core::backup::postgres::rescue::{as_reader, pod_name};
-use guardian_core::copy::{FirstPod, Purpose, REPLAY, Replay, Request};
+use guardian_backup::copy::{FirstPod, Purpose, REPLAY, Replay, Request};
+use guardian_backup::jobs::Limits;
+use guardian_backup::postgres::rescue::{as_reader, pod_name};
 use guardian_objects::{Pod, names};
 use jiff::Timestamp;
 use kube::api::DeleteParams;

@@ -1,0 +1,24 @@
+//! The problems of a StatefulSet. `guardian status`, the dashboard and the chat only render this list, which
+//! [`SetSummary::problems`](crate::SetSummary::problems) computes.
+//!
+//! | module | what |
+//! |---|---|
+//! | `one`, `entry` | a problem, and a cause with its consequences |
+//! | `severity` | how urgent a problem is |
+//! | `kind` | the kinds of problems, with their names, severities and effects |
+//! | `holds`, `rules` | the words for the guardian's holds, and for the findings of the built-in policies |
+//! | `causes` | which problem explains which other one |
+
+mod causes;
+mod entry;
+mod holds;
+mod kind;
+mod one;
+mod rules;
+mod severity;
+
+pub(crate) use causes::link;
+pub use entry::Entry;
+pub use kind::Kind;
+pub use one::{Problem, State, Subject};
+pub use severity::{AFTER_REPAIR, AFTER_RESTART, AFTER_WAIT, Severity};
