@@ -89,7 +89,7 @@ pub fn created(object: &Value, facts: &ClusterFacts) -> (Verdict, Value) {
 #[must_use]
 pub fn patched(object: &Value, verdict: &Verdict) -> Value {
     let mut after = object.clone();
-    let operations: Value = serde_json::from_str(verdict.patch.json()).expect("a patch is JSON");
+    let operations: Value = serde_json::to_value(&verdict.patch).expect("a patch is JSON");
     for operation in operations.as_array().into_iter().flatten() {
         let path = operation["path"].as_str().expect("a path");
         assert!(path == "/spec/template" || path.starts_with("/spec/template/"), "{operation}");

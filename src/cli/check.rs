@@ -3,11 +3,12 @@
 use std::path::PathBuf;
 
 use guardian_objects::quantity::counted;
+use guardian_policy::finding::Severity;
 use serde_json::json;
 
 use super::flags::set_name;
 use super::output::{self, Output};
-use crate::ops::check::{self, State};
+use crate::ops::check;
 use crate::plumbing::connection::Connection;
 use crate::plumbing::failure::Failure;
 use crate::servers::notify;
@@ -62,10 +63,10 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
         }
         check::of_sets(&cluster, &cluster.namespace_or_default(args.namespace.as_deref()), args.set.as_deref(), &args.files).await
     })?;
-    let failed = checks.iter().filter(|check| check.state == State::Failed).count();
-    let document = || json!({"checks": checks, "failed": failed});
+    let failed = checks.iter().filter(|check| check.severity == Severity::Error).count();
+    let document = || json!({"checks": Vec::from_iter(checks.iter().map(output::checks::json)), "failed": failed});
     args.output.print(|out| checks.iter().try_for_each(|check| output::checks::write(out, check)), document)?;
-    if checks.iter().all(|check| check.state == State::Skipped) {
+    if checks.iter().all(|check| check.severity == Severity::Note) {
         let own = "With the role `admin` in a namespace, name that with -n, or name one of its StatefulSets";
         return Err(format!("nothing could be checked. {own}").into());
     }

@@ -1,19 +1,18 @@
 //! `guardian disable`: ends the guardian's work in a namespace.
 
 use guardian_admission::guard_status;
-use guardian_objects::StatefulSet;
-use guardian_restart::leaving::{self, Dependence};
+use guardian_restart::leaving::Dependence;
 
 use super::flags::namespace::NamedNamespace;
 use super::output::confirm::confirm;
 use crate::ops::disable::unpin::{self, Consent};
-use crate::ops::disable::{self, eject, reserves};
+use crate::ops::disable::{self, reserves};
+use crate::ops::unguard::{Member, Plan, template};
 use crate::plumbing::cluster::Cluster;
 use crate::plumbing::connection::Connection;
 use crate::plumbing::failure::Failure;
+use crate::plumbing::leaving::Accepted;
 use crate::plumbing::messages::dry;
-use crate::plumbing::set::Set;
-use crate::plumbing::{emptied, leaving as claim};
 
 /// Disable a namespace: the controller runs no hooks there, and the webhook changes nothing
 ///
@@ -56,16 +55,12 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
         disable::refuse_during_exchange(&cluster, namespace).await?;
         // The questions come before any change, because pods will be restarted, or may never start again.
         let reserves = reserves::find(&cluster, namespace).await;
-        let dependences = disable::dependences(&cluster, namespace).await?;
-        if args.eject && !args.accept_outage {
-            if !dependences.is_empty() {
-                return Err(leaving::refusal(&dependences).into());
-            }
-            for reserve in &reserves {
-                reserve.require_room(args.dry_run).await?;
-            }
+        let accepted = Accepted { outage: args.accept_outage, data_loss: args.accept_data_loss };
+        let ejection = if args.eject { Some(Plan::of_namespace(&cluster, namespace).await?) } else { None };
+        if let Some(plan) = &ejection {
+            plan.require_safe(accepted, args.dry_run).await?;
         }
-        for Dependence { harm, .. } in &dependences {
+        for Dependence { harm, .. } in disable::dependences(&cluster, namespace).await? {
             say!("Warning: writes stop when a pod restarts, because {harm}. See docs/leaving.md");
         }
         disable::schedules_left(&cluster, namespace).await.iter().for_each(|left| say!("Warning: {left}"));
@@ -79,34 +74,24 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
             anstream::println!("namespace {namespace} disabled{}", dry(args.dry_run));
             Ok(())
         };
-        if !args.eject {
+        let Some(plan) = ejection else {
             args.confirm_harms(&cluster, &disable::left_behind(&cluster, namespace).await?)?;
             return leave().await;
+        };
+        for loss in plan.members.iter().filter_map(|member| member.outlook.loss.as_ref()) {
+            say!("You have accepted that {loss}");
         }
-        let guarded = eject::guarded_sets(&cluster, namespace).await?;
-        let handle = |object| Set { cluster: cluster.clone(), namespace: namespace.to_owned(), object, is_dry_run: args.dry_run };
-        let sets = Vec::from_iter(guarded.iter().cloned().map(handle));
-        let accepted = claim::Accepted { outage: args.accept_outage, data_loss: args.accept_data_loss };
-        for set in &sets {
-            claim::look_ahead(set, accepted).await?;
-        }
-        let outlooks = eject::outlooks(&cluster, namespace, &guarded).await?;
-        emptied::refuse(&outlooks, accepted)?;
-        outlooks.iter().filter_map(|outlook| outlook.loss.as_ref()).for_each(|loss| say!("You have accepted that {loss}"));
-        args.confirm_restarts(&cluster, &guarded)?;
-        if !args.accept_outage && !args.dry_run {
-            eject::require_images(&sets).await?;
-        }
+        args.confirm_restarts(&cluster, &plan.members)?;
         let leave_and_eject = async {
             leave().await?;
-            args.eject_all(&cluster, &guarded).await
+            args.eject_all(&plan.members).await
         };
-        claim::around(&sets, accepted, Box::pin(leave_and_eject)).await
+        if args.dry_run { leave_and_eject.await } else { plan.with_claim(accepted, leave_and_eject).await }
     })
 }
 
 impl Args {
-    fn confirm_restarts(&self, cluster: &Cluster, sets: &[StatefulSet]) -> Result<(), Failure> {
+    fn confirm_restarts(&self, cluster: &Cluster, sets: &[Member]) -> Result<(), Failure> {
         if sets.is_empty() || self.yes || self.dry_run {
             return Ok(());
         }
@@ -135,7 +120,7 @@ impl Args {
     }
 
     /// One StatefulSet that fails does not leave the others with hooks that no guardian serves any more.
-    async fn eject_all(&self, cluster: &Cluster, sets: &[StatefulSet]) -> Result<(), Failure> {
+    async fn eject_all(&self, sets: &[Member]) -> Result<(), Failure> {
         let namespace = self.namespace.name();
         let mut left = Vec::new();
         if sets.is_empty() {
@@ -144,22 +129,23 @@ impl Args {
             let why = "Kubernetes replaces such a pod only if podManagementPolicy is Parallel";
             say!("Note: if a pod is stuck in its start, delete it with `kubectl -n {namespace} delete pod POD`. {why}.");
         }
-        for set in sets {
+        for member @ Member { set, .. } in sets {
             if !self.dry_run
-                && let Err(error) = eject::eject(cluster, namespace, set, self.accept_outage).await
+                && let Err(error) = template::eject(set, self.accept_outage).await
             {
                 say!("guardian: StatefulSet {}: {error}", set.name());
                 left.push(set.name());
                 continue;
             }
-            anstream::println!("{}{}", consequence(set), dry(self.dry_run));
+            anstream::println!("{}{}", consequence(member), dry(self.dry_run));
         }
         if left.is_empty() { Ok(()) } else { Err(format!("these keep the guardian's part: {}", left.join(", ")).into()) }
     }
 }
 
 /// What happens to a StatefulSet, in one line.
-fn consequence(set: &StatefulSet) -> String {
+fn consequence(member: &Member) -> String {
+    let set = &member.set.object;
     let replicas = set.replicas();
     let policy = guard_status::record(set).map_or_else(String::new, |record| format!(" (from policy {})", record.policy));
     format!(

@@ -6,6 +6,7 @@ mod protection;
 use std::io::{self, Write as _};
 
 use guardian_objects::{names, quantity};
+use guardian_policy::finding::Severity;
 
 use super::flags::image;
 use super::flags::job::{self, Pod, Secret};
@@ -14,7 +15,6 @@ use super::flags::schedule::ScheduleFlags;
 use super::flags::target::Target;
 use super::output::confirm::confirm;
 use super::output::{checks, print_manifests, stdout};
-use crate::ops::check::State;
 use crate::ops::guard::{self, Backups, Dialog, Member, Options, Outcome, Plan};
 use crate::plumbing::connection::Connection;
 use crate::plumbing::failure::Failure;
@@ -158,7 +158,7 @@ impl Dialog for Args {
     fn show_checks_before_change(&self, members: &[Member]) -> io::Result<()> {
         let mut out = stdout::styled();
         let all = members.iter().flat_map(|member| &member.checks);
-        let mut notable = all.filter(|check| check.state != State::Ok || check.name == "role");
+        let mut notable = all.filter(|check| check.severity != Severity::Ok || check.rule.name == "role");
         notable.try_for_each(|check| checks::write(&mut out, check))
     }
 

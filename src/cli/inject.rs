@@ -94,7 +94,7 @@ impl<W: io::Write> Printer<W> {
                 None => self.yaml(&yaml::text(before)?),
             },
             (Output::Json, _) => writeln!(self.out, "{}", after.unwrap_or(before)),
-            (Output::Patch, _) => verdict.map_or(Ok(()), |verdict| writeln!(self.out, "{}", verdict.patch.json())),
+            (Output::Patch, _) => verdict.map_or(Ok(()), |verdict| writeln!(self.out, "{}", verdict.patch)),
             (Output::Diff, Some(after)) => {
                 let header = [&*format!("{name} as written"), &*format!("{name} as admitted")];
                 diff::write(&mut self.out, header, before, after)

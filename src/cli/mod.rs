@@ -184,7 +184,9 @@ impl Cli {
     }
 
     fn from_words(called: &str, words: &[OsString]) -> Result<Self, clap::Error> {
-        let matches = match command(called).try_get_matches_from(words) {
+        let wants_all = words.iter().any(|word| word == "--help" || word == "help");
+        let command = if wants_all { command(called) } else { help::usual(command(called)) };
+        let matches = match command.try_get_matches_from(words) {
             // A StatefulSet may have the name of an action, as in `guardian migrate undo --image IMAGE`.
             Err(error) if error.kind() == ErrorKind::UnknownArgument => return Self::try_parse_from(words).map_err(|_| error),
             matches => matches?,

@@ -14,7 +14,7 @@ use crate::plumbing::set::Set;
 /// the previous number of replicas, or cancels a shutdown in progress. If you interrupt this command, the shutdown continues; run
 /// it again to see the progress.
 ///
-/// Where Kubernetes would delete the data, as with `persistentVolumeClaimRetentionPolicy.whenScaled: Delete`, nothing is shut down without --lose-data.
+/// Where Kubernetes would delete the data, as with `persistentVolumeClaimRetentionPolicy.whenScaled: Delete`, nothing is shut down without --accept-data-loss.
 ///
 /// You need permission to scale the StatefulSets, and for --without-hook to write ConfigMaps in the namespace.
 #[derive(Debug, clap::Args)]
@@ -29,8 +29,8 @@ pub(super) struct Args {
     #[arg(long, conflicts_with = "no_wait")]
     without_hook: bool,
     /// Shut down even if Kubernetes deletes the data together with the pods
-    #[arg(long)]
-    lose_data: bool,
+    #[arg(long, alias = "lose-data")]
+    accept_data_loss: bool,
     /// Do not ask before every StatefulSet of the namespace is shut down
     #[arg(long, requires = "all")]
     yes: bool,
@@ -39,10 +39,10 @@ pub(super) struct Args {
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
     connection.run(async |cluster| {
         let sets = args.selection.open(&cluster).await?;
-        for set in sets.iter().filter(|_| !args.lose_data) {
+        for set in sets.iter().filter(|_| !args.accept_data_loss) {
             scale::require_no_other_operation(set).await?;
             if let Some(lost) = scale::lost_data(set).await {
-                let help = "Nothing was shut down: change that or save the data first, or add --lose-data if it may go";
+                let help = "Nothing was shut down: change that or save the data first, or add --accept-data-loss if it may go";
                 return Err(format!("StatefulSet {} would lose data: {lost}. {help}", set.name()).into());
             }
         }
@@ -70,7 +70,7 @@ impl Args {
                     set.advice().scale(0)
                 );
             }
-            if self.lose_data { scale::to_zero_despite_loss(set).await? } else { scale::scale(set, 0).await? }
+            if self.accept_data_loss { scale::to_zero_despite_loss(set).await? } else { scale::scale(set, 0).await? }
         }
         if set.is_dry_run || self.selection.no_wait {
             anstream::println!("StatefulSet {name} shuts down{}", dry(set.is_dry_run));

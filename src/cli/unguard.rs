@@ -45,7 +45,7 @@ pub(super) struct Args {
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
     connection.run(async |cluster| {
         let namespace = cluster.namespace_or_default(args.target.namespace.as_deref());
-        let plan = Plan::new(Set::open(&cluster, &namespace, &args.target.set).await?).await?;
+        let plan = Plan::of_database(&Set::open(&cluster, &namespace, &args.target.set).await?).await?;
         let accepted = Accepted { outage: args.accept_outage, data_loss: args.accept_data_loss };
         plan.require_safe(accepted, args.dry_run).await?;
         anstream::println!("The plan:");
@@ -62,7 +62,7 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
             let danger = if restarts { "this restarts the pods and ends their backups" } else { "this ends the backups" };
             confirm(&cluster, danger, &[], "The database leaves the guardian.")?;
         }
-        let remains = plan.carry_out(accepted, |progress| anstream::println!("{progress}")).await?;
+        let remains = plan.with_claim(accepted, plan.unguard(accepted, |progress| anstream::println!("{progress}"))).await?;
         anstream::println!("StatefulSet {} is not guarded any more. This remains:", args.target.set);
         remains.iter().for_each(|what| anstream::println!("  - {}", with_commands(what, 4)));
         Ok(())

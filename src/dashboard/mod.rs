@@ -4,14 +4,13 @@
 //! | module | what it does |
 //! |---|---|
 //! | `config` | what is shown, and how |
-//! | `samples`, `exposition` | read the controller's `/metrics` and keep the last 60 values of each series |
+//! | `samples` | reads the controller's `/metrics` and keeps the last 60 values of each series |
 //! | `view` | combines those and the watched StatefulSets into one value, from which every page is made |
 //! | `page` | the pages: pure functions from a view to HTML |
 //! | `serve`, `site`, `routes` | connections, what all of them share, and which client may see which page |
 //! | `live` | sends changes to the viewers |
 
 mod config;
-mod exposition;
 mod live;
 mod page;
 mod routes;

@@ -16,10 +16,10 @@ use k8s_openapi::api::core::v1 as core;
 use kube::api::ListParams;
 use kube::client::Body;
 use kube::{Api, Client};
+use prometheus_parse::{Sample, Value};
 use serde_json::json;
 
 use super::config::Config;
-use super::exposition::{self, Family, Sample};
 use crate::watched::{Key, Scope};
 
 /// Samples kept per series: 15 minutes with the default interval of 15 s.
@@ -168,10 +168,11 @@ impl Readings {
         let mut fresh: BTreeMap<Series, f64> = BTreeMap::new();
         let mut room = SERIES.saturating_sub(self.kept.len());
         for page in pages {
-            let (told, samples) = exposition::read(page);
-            for sample in samples.iter().filter(|sample| sample.value.is_finite() && !is_part(sample, &told)) {
-                if sample.name == "guardian_leader" {
-                    leads = Some(leads == Some(true) || sample.value > 0.0);
+            let Ok(scrape) = prometheus_parse::Scrape::parse(page.lines().map(|line| Ok(line.to_owned()))) else { continue };
+            for sample in &scrape.samples {
+                let Some((kind, value)) = single_value(sample) else { continue };
+                if sample.metric == "guardian_leader" {
+                    leads = Some(leads == Some(true) || value > 0.0);
                 }
                 let Some(series) = Series::of(sample).filter(|series| scope.shows(&series.set.0)) else { continue };
                 let known = self.kept.contains_key(&series) || fresh.contains_key(&series);
@@ -180,9 +181,10 @@ impl Readings {
                     continue;
                 }
                 room -= usize::from(!known);
-                fresh.insert(series, sample.value);
+                fresh.insert(series, value);
+                let help = scrape.docs.get(&sample.metric).cloned().unwrap_or_default();
+                self.families.insert(sample.metric.clone(), Family { kind: kind.to_owned(), help });
             }
-            self.families.extend(told);
         }
         for (series, value) in fresh {
             self.kept.entry(series).or_default().push_back((now, value));
@@ -203,23 +205,36 @@ impl Readings {
     }
 }
 
-/// Whether it is part of a histogram or summary. A gauge may have the same labels.
-fn is_part(sample: &Sample, families: &BTreeMap<String, Family>) -> bool {
-    let is = |name: &str, kind: &str| families.get(name).is_some_and(|family| family.kind == kind);
-    let is_bucket = sample.name.strip_suffix("_bucket").is_some_and(|name| is(name, "histogram"));
-    is_bucket || is(&sample.name, "summary")
+/// The type and the value of a sample that can be plotted, unlike the buckets of a histogram.
+fn single_value(sample: &Sample) -> Option<(&'static str, f64)> {
+    let (kind, value) = match sample.value {
+        Value::Counter(value) => ("counter", value),
+        Value::Gauge(value) => ("gauge", value),
+        Value::Untyped(value) => ("", value),
+        Value::Histogram(_) | Value::Summary(_) => return None,
+    };
+    value.is_finite().then_some((kind, value))
+}
+
+/// The type and the description of a metric.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Family {
+    /// It is `gauge` or `counter`, or empty.
+    pub(super) kind: String,
+    pub(super) help: String,
 }
 
 impl Series {
     /// `None` if it is not about a StatefulSet.
     fn of(sample: &Sample) -> Option<Self> {
-        let label = |name: &str| sample.labels.get(name).cloned();
+        let label = |name: &str| sample.labels.get(name).map(str::to_owned);
         let set = (label("namespace")?, label("set")?);
         let mut line = label("pod").unwrap_or_default();
-        for (name, value) in sample.labels.iter().filter(|(name, _)| !["namespace", "set", "pod"].contains(&name.as_str())) {
+        let sorted = BTreeMap::from_iter(sample.labels.iter());
+        for (name, value) in sorted.into_iter().filter(|(name, _)| !["namespace", "set", "pod"].contains(&name.as_str())) {
             let _ = write!(line, "{}{name}={value}", if line.is_empty() { "" } else { " " });
         }
-        Some(Self { set, name: sample.name.clone(), line })
+        Some(Self { set, name: sample.metric.clone(), line })
     }
 }
 

@@ -20,11 +20,10 @@ mod rights;
 mod set;
 
 use configurations::Configurations;
-use guardian_policy::finding::{Finding, Severity};
-use guardian_status::notification::Health;
+use guardian_policy::finding::Severity;
+use guardian_recognition::rules::{Finding, rule};
 pub(crate) use programs::needs_busybox;
 use result::unread;
-pub(crate) use result::{Check, State};
 pub(crate) use set::{against, approved_policies, check as of_sets, examine};
 
 use guardian_status::Namespace;
@@ -50,12 +49,12 @@ pub(super) async fn failures(cluster: &Cluster, webhooks: &str, namespaces: &[Na
 }
 
 /// Checks the installation, with one namespace or all enabled ones. `webhooks` is the name of the webhook configurations.
-pub(crate) async fn of_installation(cluster: &Cluster, webhooks: &str, namespace: Option<&str>) -> Vec<Check> {
+pub(crate) async fn of_installation(cluster: &Cluster, webhooks: &str, namespace: Option<&str>) -> Vec<Finding> {
     let (configurations, installation) = (Configurations::read(cluster, webhooks).await, &cluster.installation);
     let mut checks = installation::check(cluster, installation, &configurations).await;
     checks.extend(certificates::check(&configurations, now()));
     // The webhook is tested again below.
-    checks.extend(alarm::findings(cluster).await.into_iter().filter(|found| found.rule == Health::DELIVERY));
+    checks.extend(alarm::findings(cluster).await.into_iter().filter(|found| found.rule == rule::NOTIFICATIONS));
     let namespaces = match namespace {
         Some(namespace) => cluster.namespace(namespace).await.map(|namespace| vec![namespace]),
         None => cluster.enabled().await,
@@ -68,7 +67,7 @@ pub(crate) async fn of_installation(cluster: &Cluster, webhooks: &str, namespace
             let names = Vec::from_iter(namespaces.iter().map(|namespace| namespace.name.as_str()));
             checks.extend(schedules::harmful_proofs(cluster, &names, None).await);
         }
-        Err(error) => checks.push(unread("namespaces", "", &error)),
+        Err(error) => checks.push(unread(rule::NAMESPACES, "", &error)),
     }
-    checks.into_iter().map(Check::from).collect()
+    checks
 }

@@ -1,6 +1,5 @@
 //! Disables a namespace, and removes what would do harm without the controller.
 
-pub(crate) mod eject;
 pub(crate) mod reserves;
 pub(crate) mod unpin;
 
@@ -20,6 +19,7 @@ use kube::api::{DeleteParams, ListParams, Patch, PatchParams};
 use serde_json::{Value, json};
 
 use super::check;
+use super::unguard::template;
 use crate::plumbing::cluster::{Cluster, call};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::namespace::{CONTROLLER, label};
@@ -62,7 +62,7 @@ pub(crate) async fn dependences(cluster: &Cluster, namespace: &str) -> Result<Ve
         let policy = Policy::choose_for(&policies, set).map(|(policy, _)| policy);
         leaving::dependences(set, policy, &services, primary.map(|pod| pod.name()))
     };
-    Ok(eject::guarded_sets(cluster, namespace).await?.iter().flat_map(of_set).collect())
+    Ok(template::guarded_sets(cluster, namespace).await?.iter().flat_map(of_set).collect())
 }
 
 /// One sentence for each database whose backups would begin to fail.

@@ -37,11 +37,11 @@ use guardian_ledger::{Exchange, ExchangeStage as Stage, SideName};
 use guardian_objects::{NamespaceLimits, Object, Pod, Typed, named};
 use jiff::Timestamp;
 use tokio::time::sleep;
-use worker::Disturbed;
 
 use crate::ops::backup::damage;
 use crate::plumbing::cluster::Cluster;
 use crate::plumbing::failure::Failure;
+use crate::plumbing::helper_pod::Disturbed;
 use crate::plumbing::messages::printable;
 use crate::plumbing::now;
 use crate::plumbing::set::Set;

@@ -57,7 +57,7 @@ pub(crate) async fn to_zero_despite_loss(set: &Set) -> Result<(), Failure> {
 /// Fails if a shutdown would end another operation halfway.
 pub(crate) async fn require_no_other_operation(set: &Set) -> Result<(), Failure> {
     let admitted = set.look_ahead(Operation::Shutdown).await;
-    Ok(admitted.map_err(|why| format!("nothing was shut down, because {why}. To go on anyway, add --lose-data"))?)
+    Ok(admitted.map_err(|why| format!("nothing was shut down, because {why}. To go on anyway, add --accept-data-loss"))?)
 }
 
 /// Why the StatefulSet would not have its data after a shutdown.

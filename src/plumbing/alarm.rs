@@ -1,6 +1,6 @@
 //! What the controller has stored about its notifications.
 
-use guardian_policy::finding::Finding;
+use guardian_recognition::rules::Finding;
 use guardian_status::notification::Health;
 use k8s_openapi::api::coordination::v1::Lease;
 use kube::ResourceExt as _;

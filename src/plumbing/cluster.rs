@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 
 use guardian_advice::scan::Kind;
+use guardian_cluster::if_unchanged;
 use guardian_cluster::ledger::LEDGER;
 use guardian_cluster::{DEADLINE, event};
 use guardian_objects::{Claim, Object, Pod, Service, StatefulSet, Typed, names};
@@ -138,6 +139,25 @@ impl Cluster {
         let what = format!("create the {} {}", object.kind(), object.name());
         let object = serde_json::from_value(object.as_json().clone()).map_err(|error| format!("cannot {what}: {error}"))?;
         call(what, api.create(&PostParams::default(), &object)).await.map(drop)
+    }
+
+    /// The object as the API server would store it, according to a dry run.
+    pub(crate) async fn admit(&self, namespace: &str, object: &Object) -> Result<Object, Failure> {
+        let dry_run = PostParams { dry_run: true, ..PostParams::default() };
+        let what = format!("create the {} {}", object.kind(), object.name());
+        let wanted = serde_json::from_value(object.as_json().clone())?;
+        let stored = call(what, self.api_of(namespace, object).create(&dry_run, &wanted)).await?;
+        Ok(Object::from_json(serde_json::to_value(stored)?))
+    }
+
+    /// Deletes this pod, and no successor of the same name.
+    pub(crate) async fn delete_pod(&self, pod: &Pod, grace_period_seconds: Option<u32>) -> Result<(), Failure> {
+        let only_this = DeleteParams { grace_period_seconds, ..if_unchanged(Some(pod.uid().to_owned()), None) };
+        let api = self.api_for::<Pod>(pod.namespace());
+        match call(format!("delete the pod {}", pod.name()), api.delete(pod.name(), &only_this)).await {
+            Err(error) if !matches!(error.code(), Some(404 | 409)) => Err(error),
+            _ => Ok(()),
+        }
     }
 
     /// Creates or updates an object in the namespace that it names.

@@ -20,6 +20,8 @@ use super::set::Set;
 pub(crate) struct Outlook {
     /// What it would lose, in sentences.
     pub(crate) loss: Option<String>,
+    /// What it would lose if the command did not wait for it, and so could not stop a server that gets no signal.
+    pub(crate) loss_if_unattended: Option<String>,
     /// Why the database would not come back although its data stays, in sentences.
     pub(crate) outage: Option<String>,
     /// Whether the errors of the policy's `preflight` say only that pods keep no data, so that `loss` has the last word on them.
@@ -68,6 +70,7 @@ pub(crate) async fn outlook(
     let is_explained = |pod: &emptied::Pod| pod.preflight.is_some() && !pod.has_other_error();
     Ok(Outlook {
         loss: subject.loss(&pods).map(|loss| printable(&loss)),
+        loss_if_unattended: emptied::loss_without_stop_command(&pods),
         outage: emptied::outage(&pods).map(|outage| printable(&outage)),
         explains_errors: forgets && question.is_some_and(|question| question.is_own) && pods.iter().all(is_explained),
     })

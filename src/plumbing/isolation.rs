@@ -15,15 +15,16 @@ use tokio::time::timeout;
 
 use super::cluster::{Cluster, call};
 use super::failure::Failure;
-use super::sandbox::{Sandbox, create_pod};
+use super::helper_pod::HelperPod;
+use super::sandbox::Sandbox;
 use super::set::Set;
-use super::wait::{Found, Wait};
+use super::wait::Wait;
 
 const CONNECT: Duration = Duration::from_secs(3);
 /// A network plugin may need some seconds to apply a NetworkPolicy to a new pod.
 const APPLIED: Wait = Wait::within(Duration::from_secs(10));
 /// The test takes up to ten seconds, after its image was pulled.
-const ENDED: Wait = Wait::within(Duration::from_mins(1));
+const ENDED: Duration = Duration::from_mins(1);
 const NOT_ENFORCED: &str = "this cluster does not enforce the NetworkPolicy that isolates the copy. The copy can reach every address in its \
     configuration, with the original's Secrets";
 const ADVICE: &str = "If a copy of this database can do no harm outside of its pods, add --skip-isolation-test";
@@ -127,11 +128,8 @@ async fn exit_code(cluster: &Cluster, namespace: &str, name: &str, labels: Texts
     };
     let mut manifest = v1::Pod { metadata: metadata(None, name), spec: Some(spec), status: None };
     manifest.metadata.labels = Some(labels);
-    create_pod(cluster, namespace, &Pod::from_json(json!(manifest))).await?;
-    let look = async || {
-        let pod: Option<Pod> = cluster.read(namespace, name).await?;
-        let code = pod.and_then(|pod| pod.status_of(TEST_CONTAINER)?.exit_code());
-        Ok(code.map_or(Found::Pending(String::new()), Found::Done))
-    };
-    ENDED.poll(|_| (), look).await?.or_fail(|why| why).map(Some)
+    let pod = HelperPod { cluster, namespace, name };
+    pod.create(&[&Object::from_json(json!(manifest))]).await?;
+    let code = pod.result(ENDED, |stored| stored.status_of(TEST_CONTAINER)?.exit_code()).await?;
+    Ok(Some(code.ok_or("its pod has not ended in time")?))
 }

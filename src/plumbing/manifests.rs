@@ -2,13 +2,15 @@
 //!
 //! | module | what |
 //! |---|---|
-//! | `yaml`, `scalar` | a document with the position of each value |
+//! | `yaml`, `scalar` | what `kubectl` takes a document for |
+//! | `limits` | how much one command reads |
 //! | `place` | the position of a value in a file, for messages |
 //! | `stored` | an object as the API server stores it |
 //! | `wrong_type` | a value whose type the API server would refuse |
 //! | `policy` | the policies among the objects |
 //! | `select` | the StatefulSet that is meant |
 
+mod limits;
 mod place;
 mod policy;
 mod scalar;
@@ -26,12 +28,13 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use guardian_objects::Object;
+use guardian_policy::tree::{self, Node, Problem};
+pub(crate) use limits::Budget;
 pub(crate) use policy::{Found, Wrong};
 pub(crate) use select::{is_set, policies, policy_among, the_set};
 use serde::de::IgnoredAny;
 use serde_json::Value;
 pub(crate) use stored::stored;
-use yaml::Node;
 
 /// An object: a document, or an item of a `List`.
 #[derive(Debug)]
@@ -67,6 +70,9 @@ pub(crate) enum ManifestError {
     EmptyInput,
     #[error("{file}:{line}:{column}: {problem}")]
     Syntax { file: String, line: u64, column: u64, problem: String },
+    /// Unlike an error in one file, it ends a survey of many.
+    #[error("{0}: {1}")]
+    TooLarge(String, String),
 }
 
 impl Document {
@@ -130,13 +136,18 @@ pub(crate) fn namespace_of_unnamed<'d>(documents: impl IntoIterator<Item = &'d D
 /// it refuses a value of the wrong type.
 pub(crate) fn read(paths: &[PathBuf]) -> Result<Vec<Document>, ManifestError> {
     let mut all = Vec::new();
+    let mut budget = Budget::default();
     for path in paths {
         for file in files(path)? {
-            all.extend(read_file(&file)?);
+            all.extend(read_file(&file, &mut budget)?);
         }
     }
-    all.iter().try_for_each(Document::require_types)?;
-    Ok(all)
+    with_right_types(all)
+}
+
+fn with_right_types(documents: Vec<Document>) -> Result<Vec<Document>, ManifestError> {
+    documents.iter().try_for_each(Document::require_types)?;
+    Ok(documents)
 }
 
 /// Like [`read`], for a survey of a whole repository, which also has templates and other files. It returns the error of each file in a
@@ -144,11 +155,12 @@ pub(crate) fn read(paths: &[PathBuf]) -> Result<Vec<Document>, ManifestError> {
 pub(crate) fn read_readable(paths: &[PathBuf]) -> Result<(Vec<Document>, Vec<ManifestError>), ManifestError> {
     let mut all = Vec::new();
     let mut errors = Vec::new();
+    let mut budget = Budget::default();
     for path in paths {
         for file in files(path)? {
-            match read(&[file]) {
+            match read_file(&file, &mut budget).and_then(with_right_types) {
                 Ok(documents) => all.extend(documents),
-                Err(error) if path.is_dir() => errors.push(error),
+                Err(error) if path.is_dir() && !matches!(error, ManifestError::TooLarge(..)) => errors.push(error),
                 Err(error) => return Err(error),
             }
         }
@@ -177,17 +189,20 @@ pub(crate) fn files(path: &Path) -> Result<Vec<PathBuf>, ManifestError> {
 }
 
 /// Reads all objects of a file, or of standard input (`-`).
-pub(crate) fn read_file(path: &Path) -> Result<Vec<Document>, ManifestError> {
-    let (name, bytes) = if path == Path::new("-") {
-        let mut bytes = Vec::new();
-        ("standard input".to_owned(), io::stdin().read_to_end(&mut bytes).map(|_| bytes))
-    } else {
-        (path.display().to_string(), fs::read(path))
-    };
-    let bytes = bytes.map_err(|e| ManifestError::Unreadable(name.clone(), e))?;
-    let documents = documents(&name, &bytes)?;
+pub(crate) fn read_file(path: &Path, budget: &mut Budget) -> Result<Vec<Document>, ManifestError> {
+    let is_input = path == Path::new("-");
+    let name = if is_input { "standard input".to_owned() } else { path.display().to_string() };
+    let unreadable = |error| ManifestError::Unreadable(name.clone(), error);
+    let file: Box<dyn io::Read> =
+        if is_input { Box::new(io::stdin()) } else { Box::new(fs::File::open(path).map_err(unreadable)?) };
+    let mut bytes = Vec::new();
+    let length = file.take(limits::MAX_FILE_BYTES + 1).read_to_end(&mut bytes).map_err(unreadable)?;
+    if length as u64 > limits::MAX_FILE_BYTES {
+        return Err(ManifestError::Syntax { file: name, line: 1, column: 1, problem: limits::FILE_TOO_LARGE.to_owned() });
+    }
+    let documents = documents(&name, &bytes, budget)?;
     // A directory may contain files with comments alone, but what is piped in is meant to be used.
-    if documents.is_empty() && path == Path::new("-") { Err(ManifestError::EmptyInput) } else { Ok(documents) }
+    if documents.is_empty() && is_input { Err(ManifestError::EmptyInput) } else { Ok(documents) }
 }
 
 /// The entries of a directory, sorted by name.
@@ -204,20 +219,32 @@ fn is_manifest(path: &Path) -> bool {
 }
 
 /// Decodes a file, and splits it into documents, and lists into their items.
-pub(crate) fn documents(file: &str, bytes: &[u8]) -> Result<Vec<Document>, ManifestError> {
+pub(crate) fn documents(file: &str, bytes: &[u8], budget: &mut Budget) -> Result<Vec<Document>, ManifestError> {
     // UTF-8, or what its byte order mark says, such as the UTF-16 of Windows.
     let (text, _, damaged) = encoding_rs::UTF_8.decode(bytes);
     let mut documents = Vec::new();
     for (first_line, text) in split(&text) {
-        let value = yaml::read(&text, damaged).map_err(|problem| {
-            let (line, column) = problem.place;
-            ManifestError::Syntax { file: file.to_owned(), line: first_line + line, column, problem: problem.message }
-        })?;
-        let value = value.map(Value::from).filter(|value| !value.is_null());
+        let located = |Problem { place: (line, column), message }| {
+            if limits::is_spent_by(&message) {
+                return ManifestError::TooLarge(format!("{file}:{}", first_line + line), message);
+            }
+            let (line, column) = if message == yaml::NOT_UTF_8 { first_damage(&text, line) } else { (line, column) };
+            ManifestError::Syntax { file: file.to_owned(), line: first_line + line, column, problem: message }
+        };
+        let (node, size) = tree::read(&text, budget.limits()).map_err(located)?;
+        budget.spend(size + text.len());
+        let value = node.map(|node| yaml::to_json(node, damaged)).transpose().map_err(located)?.filter(|value| !value.is_null());
         let source = Rc::new(Source { file: file.to_owned(), first_line, text, tree: OnceCell::new() });
         documents.extend(value.into_iter().flat_map(|value| unlisted(Rc::clone(&source), value)));
     }
     Ok(documents)
+}
+
+/// The position of the first character that could not be decoded, from this line on.
+fn first_damage(text: &str, from_line: u64) -> (u64, u64) {
+    let column = |line: &str| (1..).zip(line.chars()).find(|(_, character)| *character == char::REPLACEMENT_CHARACTER);
+    let mut lines = (1..).zip(text.lines()).skip_while(|(number, _)| *number < from_line);
+    lines.find_map(|(number, line)| Some((number, column(line)?.0))).unwrap_or((from_line, 1))
 }
 
 /// The text of each document, with the number of lines before it.

@@ -11,6 +11,7 @@
 //! | `outage`, `alarm` | whether the controller is down, and whether its notifications arrive |
 //! | `wait` | how to wait for something |
 //! | `runner`, `script`, `exec` | a command in a pod: with a record in the ledger, without one, and the transport of the latter |
+//! | `helper_pod` | a pod that a command creates for its own work |
 //! | `trial` | whether a node can pull the images that a restart needs |
 //! | `copy`, `sandbox`, `isolation` | the facts from which the core plans a copy of a StatefulSet, its temporary namespace, and the test that it is isolated |
 //! | `new_claims` | the creation of PVCs, with a look into each |
@@ -29,6 +30,7 @@ pub(crate) mod copy;
 pub(crate) mod emptied;
 pub(crate) mod exec;
 pub(crate) mod failure;
+pub(crate) mod helper_pod;
 pub(crate) mod in_force;
 pub(crate) mod isolation;
 pub(crate) mod leaving;

@@ -12,8 +12,8 @@ use guardian_backup::copy::first_look::{Content, FirstLook, LookingPod, is_sampl
 use guardian_cluster::if_unchanged;
 use guardian_objects::{Claim, Object, Refusal, Typed as _, named, names};
 use kube::api::{Patch, PatchParams};
+use pods::Pods;
 pub(crate) use pods::answer_for;
-use pods::{Pods, admitted};
 use serde_json::{Value, json};
 
 use super::cluster::{Cluster, call};
@@ -52,7 +52,7 @@ impl NewClaims<'_> {
             // The webhook may add rules for the scheduler, and a shell.
             let mut guarded = objects.to_vec();
             for set in guarded.iter_mut().filter(|object| is_set(object)) {
-                *set = admitted(cluster, namespace, set).await?;
+                *set = cluster.admit(namespace, set).await?;
             }
             for claim in self.create(&FirstLook::of(&guarded)).await? {
                 if is_sample(objects, claim.name()) {

@@ -24,7 +24,7 @@ pub(crate) async fn take(step: Step, set: &Set, view: &View) -> Result<Found<()>
         }
         Step::Delete(ordinal) => {
             if let Some(pod) = view.pods.get(&ordinal) {
-                set.delete_pod(pod).await?;
+                set.cluster.delete_pod(pod, None).await?;
             }
         }
         Step::TakeOver => drop(set.merge_as_owner(&view.set, &first_restart::on_delete(&view.set)).await?),

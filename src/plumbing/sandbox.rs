@@ -7,7 +7,7 @@ use std::time::Duration;
 use guardian_backup::copy::OTHER_CLASS;
 use guardian_backup::copy::first_look::{FirstLook, LookingPod};
 use guardian_cluster::if_unchanged;
-use guardian_objects::{Object, Pod, Refusal, Typed, names};
+use guardian_objects::{Object, Typed, names};
 use k8s_openapi::api::core::v1::Namespace;
 use k8s_openapi::api::rbac::v1::RoleBinding;
 use kube::api::{Patch, PatchParams, PostParams};
@@ -146,13 +146,4 @@ impl Sandbox {
             }
         }
     }
-}
-
-/// Kubernetes refuses pods until it has created the namespace's ServiceAccount.
-pub(crate) async fn create_pod(cluster: &Cluster, namespace: &str, pod: &Pod) -> Result<(), Failure> {
-    let create = async || match cluster.create(namespace, pod).await {
-        Err(error) if error.refusal() == Some(Refusal::ServiceAccount) => Ok(Found::Pending(error.to_string())),
-        created => created.map(Found::Done),
-    };
-    REPEAT.poll(|_| (), create).await?.or_fail(|why| why)
 }

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use guardian_backup::copy::ClusterInfo;
-use guardian_backup::copy::earlier_proofs::{CHECK, Proven};
+use guardian_backup::copy::earlier_proofs::Proven;
 use guardian_backup::rescheduling;
 use guardian_objects::CronJob;
-use guardian_policy::finding::Finding;
+use guardian_recognition::rules::{Finding, rule};
 use k8s_openapi::api::rbac::v1::RoleBinding;
 use kube::ResourceExt as _;
 use kube::api::ListParams;
@@ -45,7 +45,7 @@ pub(crate) async fn harmful_proofs(cluster: &Cluster, namespaces: &[&str], set: 
         match harmful_proofs_in(cluster, &classes, namespace, set).await {
             Ok(found) => findings.extend(found),
             Err(error) => findings.push(Finding::note(
-                CHECK,
+                rule::PROOFS,
                 *namespace,
                 format!("it is not checked whether a proof shares a folder with its original: {error}"),
                 "ask somebody who may list StorageClasses, RoleBindings and CronJobs",

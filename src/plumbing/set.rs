@@ -10,9 +10,8 @@ use guardian_ledger::exclusion::Operation;
 use guardian_ledger::{Ledger, State};
 use guardian_lifecycle::request::{Progress, Requester};
 use guardian_objects::gitops::Advice;
-use guardian_objects::{Pod, StatefulSet, names};
+use guardian_objects::{StatefulSet, names};
 use guardian_policy::Policy;
-use kube::api::{DeleteParams, Preconditions};
 use serde_json::Value;
 
 use super::cluster::{Cluster, call};
@@ -159,17 +158,6 @@ impl Set {
         let restored = managers::restore(&api, &metadata, managers::others(&stored.object_meta()));
         call(format!("give the fields of StatefulSet {} back", self.name()), restored).await?;
         self.cluster.set(&self.namespace, self.name()).await.map(Some)
-    }
-
-    /// Deletes a pod, unless another one has taken its name.
-    pub(crate) async fn delete_pod(&self, pod: &Pod) -> Result<(), Failure> {
-        let params =
-            DeleteParams::default().preconditions(Preconditions { uid: Some(pod.uid().to_owned()), resource_version: None });
-        let api = self.cluster.api_for::<Pod>(&self.namespace);
-        match call(format!("delete the pod {}", pod.name()), api.delete(pod.name(), &params)).await {
-            Err(error) if !matches!(error.code(), Some(404 | 409)) => Err(error),
-            _ => Ok(()),
-        }
     }
 
     /// The caller, for the history.

@@ -23,7 +23,7 @@ pub(crate) fn run(process: &Process<'_>, identity: &str, notifications: &Path, r
     let runner = Arc::<[u8]>::from(std::fs::read(runner).unwrap_or_default());
     let registry = Registry::new();
     let failing = notify::failing_metric(&registry).map_err(|error| error.to_string())?;
-    super::run(process, Retries::Caller, |client, shutdown| {
+    super::run(process, Retries::Caller, async |client, shutdown| {
         let cluster = Cluster {
             client: client.clone(),
             name: ClusterTitle::Address(String::new()),
@@ -32,12 +32,14 @@ pub(crate) fn run(process: &Process<'_>, identity: &str, notifications: &Path, r
         let own_name = identity.to_owned();
         let secret = notifications.to_owned();
         let runtime = Handle::current();
-        let stop = shutdown.clone();
+        let stop = shutdown.child_token();
+        // The thread has to end before the runtime does, which waits for its blocking tasks.
+        let _stop_notifications = stop.clone().drop_guard();
         // Parsing all policies takes a while, and the runtime may have only one thread.
-        std::thread::spawn(move || {
+        tokio::task::spawn_blocking(move || {
             runtime.block_on(stop.run_until_cancelled(Box::pin(notify::run(cluster, own_name, secret, failing))))
         });
-        control(client, process, identity, runner, registry, shutdown)
+        control(client, process, identity, runner, registry, shutdown).await
     })
 }
 

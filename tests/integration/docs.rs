@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use guardian_objects::names;
-use guardian_recognition::rules::RULES;
+use guardian_recognition::rules::{self, rule};
 use serde_json::{Value, json};
 
 use super::command::{guardian, run};
@@ -244,9 +244,18 @@ fn every_rule_of_lint_has_its_section_with_its_level() {
     let page = read("docs/lint.md");
     let sections: Vec<(&str, &str)> = page.split("\n## ").skip(1).filter_map(|section| section.split_once('\n')).collect();
     let names: Vec<&str> = sections.iter().map(|(name, _)| *name).collect();
-    assert_eq!(names, RULES.iter().map(|rule| rule.name).collect::<Vec<_>>());
-    for (rule, (_, text)) in RULES.iter().zip(&sections) {
+    assert_eq!(names, rule::of(rules::Command::Lint).map(|rule| rule.name).collect::<Vec<_>>());
+    for (rule, (_, text)) in rule::of(rules::Command::Lint).zip(&sections) {
         let level = format!("**{}.**", rule.level.as_str());
         assert!(text.trim_start().to_lowercase().starts_with(&level), "{}: {}", rule.name, rule.level.as_str());
     }
+}
+
+#[test]
+fn every_rule_of_scan_has_its_row() {
+    let page = read("docs/scan.md");
+    let rows = page.lines().filter_map(|line| line.strip_prefix("| `")?.split_once("` | "));
+    let documented = rows.filter(|(_, rest)| ["high", "medium", "low"].iter().any(|word| rest.starts_with(word)));
+    let names: BTreeSet<&str> = documented.map(|(name, _)| name).collect();
+    assert_eq!(names, rule::of(rules::Command::Scan).map(|rule| rule.name).collect());
 }

@@ -3,12 +3,12 @@
 //! Its value is the tag of the new image. The record in the new template remembers the value, so the annotation has no effect on later
 //! changes. For another change with the same tag, the value gets a number, as in `18.1/2`.
 
+use crate::stateful_set::template_of;
 use guardian_objects::names::ALLOW_DATA_CHANGE;
 use guardian_policy::Labels;
 
 use super::record::record;
-use super::stateful_set::StatefulSet;
-use super::tree::View;
+use guardian_objects::StatefulSet;
 
 /// The values of the annotation on a StatefulSet, and the one that its stored template has used up.
 #[derive(Clone, Debug, Default)]
@@ -19,14 +19,14 @@ pub(super) struct Allowance {
 
 impl Allowance {
     /// `used` comes from the record in the stored template.
-    pub(super) fn of(set: StatefulSet<'_>, used: Option<String>) -> Self {
-        let values = [set.annotations(), set.pod_annotations()].into_iter();
+    pub(super) fn of(set: &StatefulSet, used: Option<String>) -> Self {
+        let values = [set.annotations_as_written(), set.template().annotations_as_written()].into_iter();
         Self { values: values.filter_map(|all| Some(all.value_of(ALLOW_DATA_CHANGE)?.into_owned())).collect(), used }
     }
 
     /// The allowance for a change from `old` to `new`.
-    pub(super) fn of_change(old: StatefulSet<'_>, new: StatefulSet<'_>) -> Self {
-        Self::of(new, old.template().and_then(|template| record(View::Original(template))?.allowed))
+    pub(super) fn of_change(old: &StatefulSet, new: &StatefulSet) -> Self {
+        Self::of(new, template_of(old).and_then(|template| record(template)?.allowed))
     }
 
     /// Whether it allows this change to an image with this tag.

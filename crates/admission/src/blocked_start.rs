@@ -3,6 +3,7 @@
 //! That hook creates the data or chooses the role, so the runner must not skip it. A new StatefulSet therefore stays unguarded, and a guarded
 //! one cannot move to such an image.
 
+use crate::stateful_set::template_of;
 use guardian_hook::protocol::Program;
 use guardian_objects::Container;
 use guardian_policy::{OnFailure, Policy};
@@ -11,16 +12,15 @@ use guardian_recognition::MissingPrograms;
 use super::record::record;
 use super::review::{Review, Verb};
 use super::shape;
-use super::stateful_set::StatefulSet;
 use super::template::{is_named, items};
-use super::tree::View;
+use guardian_objects::StatefulSet;
 
 /// Why the pods of this StatefulSet would not start with the policy, and what to do.
-pub(super) fn of_set(policy: &Policy, set: StatefulSet<'_>) -> Option<String> {
+pub(super) fn of_set(policy: &Policy, set: &StatefulSet) -> Option<String> {
     let init = BlockingInit::of(policy)?;
-    let mut containers = items(View::Original(set.template()?), "containers");
+    let mut containers = items(template_of(set)?, "containers");
     let container = containers.find(|container| init.container.is_none_or(|name| is_named(*container, name)))?;
-    init.obstacle(&Container::from_json(container.value()))
+    init.obstacle(Container::from_json_ref(container))
 }
 
 /// Why the blocking `init` of a policy cannot run with the containers of a stored StatefulSet.
@@ -35,8 +35,8 @@ pub(super) fn denial(review: &Review<'_>, policy: &Policy) -> Option<String> {
     let old = review.old_set().ok().filter(|_| is_update)??;
     let new = review.set().ok()??;
     let why = of_set(policy, new).filter(|_| of_set(policy, old).is_none())?;
-    let template = old.template().filter(|template| shape::template(*template).is_ok())?;
-    let is_guarded = record(View::Original(template)).is_some();
+    let template = template_of(old).filter(|template| shape::TEMPLATE.check(template).is_ok())?;
+    let is_guarded = record(template).is_some();
     is_guarded.then(|| format!("no new pod of StatefulSet {} would start, because {why}", new.name()))
 }
 

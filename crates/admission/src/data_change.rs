@@ -4,10 +4,13 @@
 
 mod templates;
 
+use crate::json::Lookup as _;
+use crate::stateful_set;
+use crate::stateful_set::template_of;
 use guardian_ledger::backup_steps::BACKUP;
 use guardian_ledger::{SideName, State};
 use guardian_objects::gitops::Advice;
-use guardian_objects::{self as objects, PodTemplate, names};
+use guardian_objects::{PodTemplate, names};
 use guardian_policy::Policy;
 use guardian_policy::tasks::LOAD;
 use jiff::Timestamp;
@@ -16,8 +19,8 @@ use templates::{Concern, Evidence, Templates};
 use super::allowance::Allowance;
 use super::facts::ClusterFacts;
 use super::review::{Review, Verb};
-use super::stateful_set::StatefulSet;
 use crate::layout::{admits, side_of};
+use guardian_objects::StatefulSet;
 
 /// What a request does to the data.
 pub(super) enum DataChange {
@@ -36,8 +39,7 @@ pub(super) fn of(review: &Review<'_>, facts: &ClusterFacts, policy: &Policy, now
     }
     let old = review.old_set().ok()??;
     let new = review.set().ok()??;
-    let part = |set: StatefulSet<'_>, field| set.at(&["spec", "template", "spec", field]).map(|json| json.text().to_owned());
-    if ["containers", "volumes"].into_iter().all(|field| part(old, field) == part(new, field)) {
+    if old.pod_spec().containers() == new.pod_spec().containers() && old.pod_spec().volumes() == new.pod_spec().volumes() {
         return None;
     }
     let old_template = template(old)?;
@@ -65,7 +67,7 @@ fn of_exchange(
 ) -> Option<DataChange> {
     let exchange = facts.ledger.as_deref().and_then(State::exchange).filter(|exchange| exchange.kind().changes_release());
     let Some(exchange) = exchange else { return change };
-    let Ok(Some(set)) = review.parsed::<objects::StatefulSet>("object") else { return change };
+    let Ok(Some(set)) = review.set() else { return change };
     if admits(exchange, &set, now) {
         return None;
     }
@@ -95,7 +97,7 @@ fn judge(
     review: &Review<'_>,
     facts: &ClusterFacts,
     policy: &Policy,
-    (old, new): (StatefulSet<'_>, StatefulSet<'_>),
+    (old, new): (&StatefulSet, &StatefulSet),
     templates: &Templates<'_>,
 ) -> Option<DataChange> {
     // The ledger may be that of an earlier StatefulSet with this name.
@@ -103,7 +105,7 @@ fn judge(
     if ledger.is_some_and(|ledger| ledger.data.is_volatile) {
         return None;
     }
-    let current = if old.is_rolling_out() { old.current_revision() } else { None };
+    let current = Some(old.current_revision()).filter(|current| !current.is_empty() && stateful_set::is_rolling_out(old));
     let evidence = Evidence {
         policy,
         answer: ledger.and_then(|ledger| ledger.inspection.server.as_ref()),
@@ -123,11 +125,11 @@ fn judge(
         Some(Concern::Objection(objection, container)) => (objection, container),
     };
     // The stored template may itself be the mistake, for example in a new StatefulSet on old volumes.
-    if old.replicas() > 0 && old.ready_replicas() == 0 && !old.is_rolling_out() {
+    if old.replicas() > 0 && old.ready_replicas() == 0 && !stateful_set::is_rolling_out(old) {
         let objection = objection.to_string();
         return Some(DataChange::Risky(vec![format!("allowed, because no pod is ready, but {}", objection.split(". ").next()?)]));
     }
-    let set = &new.name();
+    let set = new.name();
     let gitops = new.gitops();
     let value = Allowance::of_change(old, new).next_value(container.image_tag());
     let allow = Advice { gitops, namespace: &review.namespace, set }.annotate(names::ALLOW_DATA_CHANGE, &value);
@@ -149,6 +151,6 @@ fn last_backup(ledger: Option<&State>) -> String {
     }
 }
 
-fn template(set: StatefulSet<'_>) -> Option<PodTemplate> {
-    serde_json::from_str(set.template()?.text()).ok()
+fn template(set: &StatefulSet) -> Option<PodTemplate> {
+    template_of(set).cloned().map(PodTemplate::from_json)
 }

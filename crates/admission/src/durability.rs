@@ -21,13 +21,13 @@ pub(super) fn or_denied(review: &Review<'_>, facts: &ClusterFacts, others: Verdi
     if !policies.any(|policy| guardian_recognition::needs_append_only_file(policy)) {
         return others;
     }
-    let Ok(Some(set)) = review.parsed::<StatefulSet>("object") else { return others };
+    let Ok(Some(set)) = review.set() else { return others };
     let chosen = facts.choose(namespace, set.name(), &set.labels(), &set.annotations());
     let Some((policy, _)) = chosen.filter(|_| !names::is_held(&set.annotations()) && !facts.is_held(namespace)) else {
         return others;
     };
-    let old = review.parsed::<StatefulSet>("oldObject").ok().flatten();
-    match check(&set, old.as_ref(), policy, facts) {
+    let old = review.old_set().ok().flatten();
+    match check(&set, old, policy, facts) {
         Ok(()) => others,
         Err(Refusal::Ask(question)) => Verdict { question: Some(question), ..others },
         Err(Refusal::Deny(reason, message)) => {

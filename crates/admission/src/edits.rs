@@ -2,17 +2,17 @@
 //!
 //! Only images, replicas, resources and the guardian's own keys are shown with their values. Any other value could be a password.
 
-use std::borrow::Cow;
+use crate::json::Lookup as _;
+use crate::stateful_set::LAST_APPLIED;
+use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
 use guardian_objects::names;
 
 use super::edit::{Edit, EditAction, Edits};
-use super::json::Json;
 use super::record::record;
 use super::review::{Review, Verb};
 use super::strip::strip;
-use super::tree::View;
 use super::{shape, verdict};
 
 /// The most edits in one line of the audit trail.
@@ -21,38 +21,37 @@ const MOST_EDITS: usize = 20;
 const MOST_BYTES: usize = 200;
 /// A path ends here. The limit of a container's memory is at depth 8.
 const MOST_DEPTH: usize = 10;
-/// kubectl keeps a copy of the whole manifest in this annotation.
-const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
 /// The edits of an update. What the guardian writes into a pod template is no edit.
 pub(super) fn of(review: &Review<'_>) -> Edits {
-    let both = review.request("oldObject").zip(review.request("object"));
-    let Some((old, new)) = both.filter(|_| review.verb == Verb::Update) else { return Edits::default() };
+    if review.verb != Verb::Update {
+        return Edits::default();
+    }
+    let Some((old, new)) = review.both_objects() else { return Edits::default() };
     let mut walk = Walk::default();
-    let at = |object, path: &[&str]| View::Original(object).at(path);
     if review.subresource.as_deref() == Some("scale") {
         // A Scale leaves out the number 0.
-        let replicas = |scale| at(scale, &["spec", "replicas"]).or(Some(View::Text("0")));
-        walk.compare_at(&["spec", "replicas"], replicas(old), replicas(new));
+        let zero = Value::from(0);
+        let [old, new] = [old, new].map(|scale| scale.at(&["spec", "replicas"]).or(Some(&zero)));
+        walk.compare_at(&["spec", "replicas"], old, new);
         return walk.finish();
     }
     for path in [&["metadata", "labels"][..], &["metadata", "annotations"], &["data"], &["spec"]] {
-        walk.compare_at(path, at(old, path), at(new, path));
+        walk.compare_at(path, old.at(path), new.at(path));
     }
-    if let Some((old, new)) = template(old).zip(template(new)).filter(|(old, new)| old.text() != new.text())
-        && shape::template(old).and_then(|()| shape::template(new)).is_ok()
+    if let Some((old, new)) = template(old).zip(template(new)).filter(|(old, new)| old != new)
+        && shape::TEMPLATE.check(old).and_then(|()| shape::TEMPLATE.check(new)).is_ok()
     {
-        let [old, new] = [old, new].map(View::Original);
         let old_record = record(old);
         let new_record = record(new);
         let before = strip(old, old_record.as_ref());
         let after = strip(new, new_record.as_ref());
-        walk.compare_at(&["spec", "template"], Some(before.view()), Some(after.view()));
+        walk.compare_at(&["spec", "template"], Some(&before), Some(&after));
     }
     walk.finish()
 }
 
-fn template(set: Json<'_>) -> Option<Json<'_>> {
+fn template(set: &Value) -> Option<&Value> {
     set.get("spec")?.get("template")
 }
 
@@ -72,28 +71,27 @@ enum Step {
 }
 
 impl Walk {
-    fn compare_at(&mut self, path: &[&str], old: Option<View<'_>>, new: Option<View<'_>>) {
+    fn compare_at(&mut self, path: &[&str], old: Option<&Value>, new: Option<&Value>) {
         self.path = path.iter().map(|key| Step::Key((*key).to_owned())).collect();
         self.compare(old, new);
     }
 
-    fn compare(&mut self, old: Option<View<'_>>, new: Option<View<'_>>) {
-        let has_same_text = old.and_then(View::as_text).is_some_and(|text| Some(text) == new.and_then(View::as_text));
-        if has_same_text || old.is_none() && new.is_none() {
+    fn compare(&mut self, old: Option<&Value>, new: Option<&Value>) {
+        if old == new {
             return;
         }
         let is_whole_item = matches!(self.path.last(), Some(Step::Item(_))) && old.is_some() != new.is_some();
         let inside = (!is_whole_item && self.path.len() < MOST_DEPTH).then(|| Inside::of(old, new)).flatten();
         match inside {
             Some(inside) => self.compare_parts(&inside),
-            None if old.is_none_or(View::is_empty) && new.is_none_or(View::is_empty) || old == new => {}
+            None if old.is_none_or(Value::is_empty) && new.is_none_or(Value::is_empty) => {}
             None => self.note(old, new),
         }
     }
 
     fn compare_parts(&mut self, Inside { step, old, new }: &Inside<'_>) {
         let is_spec = matches!(self.path.as_slice(), [Step::Key(key)] if key == "spec");
-        let names: BTreeSet<&Cow<'_, str>> = old.keys().chain(new.keys()).collect();
+        let names: BTreeSet<&&str> = old.keys().chain(new.keys()).collect();
         for name in names.into_iter().filter(|name| **name != LAST_APPLIED && !(is_spec && **name == "template")) {
             self.path.push(step(name.to_string()));
             self.compare(old.get(name).copied(), new.get(name).copied());
@@ -101,7 +99,7 @@ impl Walk {
         }
     }
 
-    fn note(&mut self, old: Option<View<'_>>, new: Option<View<'_>>) {
+    fn note(&mut self, old: Option<&Value>, new: Option<&Value>) {
         self.count += 1;
         let shows_values = self.shows_values();
         let list = if shows_values { &self.with_values } else { &self.without_values };
@@ -113,9 +111,9 @@ impl Walk {
             (_, None) => EditAction::Removed,
             _ => EditAction::Changed,
         };
-        let shown = |value: Option<View<'_>>| {
+        let shown = |value: Option<&Value>| {
             let value = value.filter(|_| shows_values)?;
-            Some(shortened(value.as_str().map_or_else(|| value.to_json(), Cow::into_owned)))
+            Some(shortened(value.as_str().map_or_else(|| value.to_string(), str::to_owned)))
         };
         let edit = Edit { path: shortened(self.path_text()), action, from: shown(old), to: shown(new) };
         if shows_values { self.with_values.push(edit) } else { self.without_values.push(edit) }
@@ -147,7 +145,7 @@ impl Walk {
     }
 }
 
-type Parts<'a> = BTreeMap<Cow<'a, str>, View<'a>>;
+type Parts<'a> = BTreeMap<&'a str, &'a Value>;
 
 /// The parts of two objects, or of two lists whose items all have a name of their own.
 struct Inside<'a> {
@@ -157,9 +155,10 @@ struct Inside<'a> {
 }
 
 impl<'a> Inside<'a> {
-    fn of(old: Option<View<'a>>, new: Option<View<'a>>) -> Option<Self> {
-        let members = |object: Option<View<'a>>| -> Parts<'a> {
-            object.into_iter().flat_map(View::members).filter(|(_, value)| !value.is_null()).collect()
+    fn of(old: Option<&'a Value>, new: Option<&'a Value>) -> Option<Self> {
+        let members = |object: Option<&'a Value>| -> Parts<'a> {
+            let members = object.and_then(Value::as_object).into_iter().flatten();
+            members.filter(|(_, value)| !value.is_null()).map(|(key, value)| (key.as_str(), value)).collect()
         };
         let of_objects = Self { step: Step::Key, old: members(old), new: members(new) };
         if !of_objects.is_empty() {
@@ -173,9 +172,9 @@ impl<'a> Inside<'a> {
     }
 }
 
-fn items_by_name(list: Option<View<'_>>) -> Option<Parts<'_>> {
+fn items_by_name(list: Option<&Value>) -> Option<Parts<'_>> {
     let mut named = Parts::new();
-    for item in list.into_iter().flat_map(View::items) {
+    for item in list.into_iter().flat_map(Value::items) {
         if named.insert(item.get("name")?.as_str()?, item).is_some() {
             return None;
         }

@@ -2,23 +2,22 @@
 //!
 //! Both need the StatefulSet as parsed JSON, which takes longer than the rest of an admission. So each first looks for a cheap reason to skip that.
 
+use crate::stateful_set::template_of;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use guardian_objects::{self as objects, Container, names};
+use guardian_objects::Container;
 use guardian_policy::{Logic, Policy, Quorum};
 use guardian_recognition::{Database, rules};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::facts::StoredObject;
-use super::json::Json;
 use super::pin::Before;
 use super::record::record;
-use super::stateful_set::StatefulSet;
 use super::template::items;
-use super::tree::View;
 use super::verdict::{Reason, Verdict};
 use super::{blocked_start, shape};
+use guardian_objects::StatefulSet;
 
 /// `kubectl` prints each warning on a line, and `guardian lint` has the rest.
 const MOST_ERRORS: usize = 3;
@@ -26,28 +25,30 @@ const MOST_ERRORS: usize = 3;
 /// A built-in policy that selects a StatefulSet of another database, or one whose pods would not start with it.
 pub(super) struct Mismatch<'a> {
     policy: &'a Policy,
-    set: StatefulSet<'a>,
+    set: &'a StatefulSet,
     /// What is wrong, and what to do.
     why: String,
 }
 
 impl<'a> Mismatch<'a> {
-    pub(super) fn of(policy: &'a Policy, set: StatefulSet<'a>) -> Option<Self> {
+    pub(super) fn of(policy: &'a Policy, set: &'a StatefulSet) -> Option<Self> {
         Self::of_database(policy, set).or_else(|| Some(Self { policy, set, why: blocked_start::of_set(policy, set)? }))
     }
 
-    fn of_database(policy: &'a Policy, set: StatefulSet<'a>) -> Option<Self> {
+    fn of_database(policy: &'a Policy, set: &'a StatefulSet) -> Option<Self> {
         let engine = policy.engine()?.name;
         let wanted = Database::of_engine(engine)?;
-        let mut images = items(View::Original(set.template()?), "containers").filter_map(|it| it.get("image")?.as_str());
-        let may_be_sentinel =
-            || ["entinel", "26379"].iter().any(|sign| set.template().is_some_and(|json| json.text().contains(sign)));
+        let mut images = items(template_of(set)?, "containers").filter_map(|it| it.get("image")?.as_str());
+        let may_be_sentinel = || {
+            let text = set.template().as_json().to_string();
+            ["entinel", "26379"].iter().any(|sign| text.contains(sign))
+        };
         if images.any(|image| guardian_recognition::image_names(&image, wanted))
             && !(wanted.has(Logic::Redis) && may_be_sentinel())
         {
             return None;
         }
-        let runs = guardian_recognition::another_database(engine, &parsed(set)?)?;
+        let runs = guardian_recognition::another_database(engine, set)?;
         let why =
             format!("policy {} is for {}, but this StatefulSet runs {runs}: correct its selector", policy.name, wanted.title());
         Some(Self { policy, set, why })
@@ -61,11 +62,11 @@ impl<'a> Mismatch<'a> {
         rewrite: impl Fn(Option<&'a Policy>) -> Result<Verdict, E>,
     ) -> Result<Verdict, E> {
         let old = before.map(|(Before::Stored(old) | Before::Carried(old))| old);
-        let Some(written) = old.filter(|old| shape::template(*old).is_ok()).and_then(|old| record(View::Original(old))) else {
+        let Some(written) = old.filter(|old| shape::TEMPLATE.check(old).is_ok()).and_then(|old| record(old)) else {
             return Ok(refused(rewrite(None)?, format!("not guarded: {}", self.why)));
         };
         let is_same = |former: &Policy| former.name == self.policy.name && former.revision == written.revision;
-        let former = policies.and_then(|policies| policies.get(written.policy.as_ref())).map(Arc::as_ref);
+        let former = policies.and_then(|policies| policies.get(&written.policy)).map(Arc::as_ref);
         let former = former.filter(|former| is_same(former) || Mismatch::of(former, self.set).is_none());
         let verdict = rewrite(former)?;
         let verdict = if verdict.reason == Reason::Removed { Verdict::untouched(Reason::NoPolicy) } else { verdict };
@@ -77,7 +78,7 @@ impl<'a> Mismatch<'a> {
 pub(super) fn is_kept_out(policy: &Policy, stored: &StoredObject) -> bool {
     let (Some(engine), Some(containers)) = (policy.engine(), &stored.unguarded_containers) else { return false };
     let containers: Vec<Container> = serde_json::from_str(containers).unwrap_or_default();
-    let set = objects::StatefulSet::from_json(json!({"spec": {"template": {"spec": {"containers": containers}}}}));
+    let set = StatefulSet::from_json(json!({"spec": {"template": {"spec": {"containers": containers}}}}));
     blocked_start::of_containers(policy, &containers).is_some()
         || guardian_recognition::another_database(engine.name, &set).is_some()
 }
@@ -91,11 +92,11 @@ fn refused(mut verdict: Verdict, warning: String) -> Verdict {
 }
 
 /// Adds a warning for each error that lint finds in the StatefulSet alone.
-pub(super) fn with_lint_errors(mut verdict: Verdict, policy: Option<&Policy>, set: StatefulSet<'_>) -> Verdict {
+pub(super) fn with_lint_errors(mut verdict: Verdict, policy: Option<&Policy>, set: &StatefulSet) -> Verdict {
     let policy = policy.filter(|policy| verdict.reason != Reason::NotApplicable && depends_on_the_set(policy));
-    let errors = policy.and_then(|policy| Some(rules::errors_of(&parsed(set)?, policy))).unwrap_or_default();
+    let errors = policy.map(|policy| rules::errors_of(set, policy)).unwrap_or_default();
     // A warning is cut at 200 bytes, and half of an advice could do harm. So it has only the problem.
-    let warning = |error: &rules::objects::Finding| {
+    let warning = |error: &rules::objects::Breach| {
         format!("`guardian lint` reports {}: {}", error.rule.name, error.message.split(": ").next().unwrap_or_default())
     };
     verdict.warnings.extend(errors.iter().take(MOST_ERRORS).map(warning));
@@ -108,16 +109,4 @@ fn depends_on_the_set(policy: &Policy) -> bool {
         || policy.hooks.failover.is_some()
         || policy.hooks.bootstrap.is_some() && policy.ready_after.is_some()
         || matches!(policy.protect.quorum, Some(Quorum::Number(_)))
-}
-
-/// The parts of the StatefulSet that lint reads. Its `managedFields` are often larger than all of these.
-fn parsed(set: StatefulSet<'_>) -> Option<objects::StatefulSet> {
-    let read = |json: Option<Json<'_>>| json.and_then(|json| serde_json::from_str::<Value>(json.text()).ok());
-    let named = set.annotations().and_then(|annotations| annotations.get(names::POLICY));
-    let mut parsed = json!({
-        "kind": "StatefulSet",
-        "metadata": {"name": set.name(), "labels": read(set.labels()), "annotations": {names::POLICY: read(named)}},
-    });
-    parsed.as_object_mut()?.insert("spec".to_owned(), read(set.at(&["spec"]))?);
-    Some(objects::StatefulSet::from_json(parsed))
 }

@@ -1,14 +1,14 @@
 //! Names the field of a StatefulSet that a request may not change, with the remedy. The API server refuses the request after the
 //! webhook has answered, and before Kubernetes 1.37 its message does not name the field.
 
+use guardian_objects::Claim;
 use guardian_objects::quantity::{parse_bytes, size};
 use guardian_objects::retention::{WHEN_DELETED, deletes_claims};
-use guardian_objects::{Claim, StatefulSet};
 use serde_json::Value;
 
-use super::json::Json;
 use super::review::Review;
 use super::verdict::Verdict;
+use crate::json::NULL;
 
 const TEMPLATES: &str = "volumeClaimTemplates";
 const RECREATE: &str =
@@ -16,17 +16,13 @@ const RECREATE: &str =
 
 /// Adds a warning for each such field that the request changes.
 pub(super) fn warn(review: &Review<'_>, mut verdict: Verdict) -> Verdict {
-    let (Some(old), Some(new)) = (review.request("oldObject"), review.request("object")) else { return verdict };
+    let Some((old, new)) = review.both_objects() else { return verdict };
     let (Some(old), Some(new)) = (old.get("spec"), new.get("spec")) else { return verdict };
     for field in ["selector", "serviceName", "podManagementPolicy", TEMPLATES] {
-        let [old, new] = [old, new].map(|spec| spec.get(field).map_or("null", Json::text));
-        if old == new {
-            continue;
-        }
-        let [old, new] = [old, new].map(|json| serde_json::from_str::<Value>(json).unwrap_or_default());
+        let [old, new] = [old, new].map(|spec| spec.get(field).unwrap_or(NULL));
         match field {
             _ if old == new => {}
-            TEMPLATES => verdict.warnings.extend(of_templates(&templates_in(old), &templates_in(new))),
+            TEMPLATES => verdict.warnings.extend(of_templates(&templates_in(old.clone()), &templates_in(new.clone()))),
             "selector" => {
                 verdict.warnings.push(format!("spec.selector cannot be changed. Keep the old labels{}", other_selector(review)));
             }
@@ -38,7 +34,7 @@ pub(super) fn warn(review: &Review<'_>, mut verdict: Verdict) -> Verdict {
 
 /// Pods with other labels cannot be taken over, so they have to stop.
 fn other_selector(review: &Review<'_>) -> &'static str {
-    match review.parsed::<StatefulSet>("oldObject") {
+    match review.old_set() {
         Ok(Some(old)) if !deletes_claims(&old, WHEN_DELETED) => {
             ", or delete the StatefulSet and apply it again under the same name, which stops its pods and keeps its PVCs"
         }

@@ -3,18 +3,20 @@
 //! Only the stored object counts, so that a request cannot bypass a guard by removing the label that selects the policy. The
 //! exception is the hold, which is also read from the new object: a user who may write it there could have written it before.
 
+use crate::stateful_set;
+use guardian_objects::Object;
+use guardian_objects::gitops::GitOps;
 use std::collections::BTreeMap;
 
 use guardian_objects::gitops::Advice;
+use guardian_objects::names;
 use guardian_objects::retention::{WHEN_DELETED, deletes_claims};
-use guardian_objects::{StatefulSet, names};
 use guardian_policy::opt_out::is_out;
 use guardian_policy::{Deletion, Labels, Policy};
 use jiff::Timestamp;
 
 use super::data_change::{self, DataChange};
 use super::facts::{ClusterFacts, StoredObject};
-use super::object::Object;
 use super::refusal::Refusal;
 use super::review::{Review, Verb};
 use super::scaling::Scaling;
@@ -73,8 +75,10 @@ pub(super) fn namespace(review: &Review<'_>) -> Verdict {
         return Verdict::untouched(Reason::Unreadable);
     };
     // A new namespace had none of these before.
-    let enabled = old.and_then(Object::labels).value_of(names::ENABLED) != new.labels().value_of(names::ENABLED);
-    let annotated = |key| old.and_then(Object::annotations).value_of(key) != new.annotations().value_of(key);
+    let enabled =
+        old.and_then(Object::labels_as_written).value_of(names::ENABLED) != new.labels_as_written().value_of(names::ENABLED);
+    let annotated =
+        |key| old.and_then(Object::annotations_as_written).value_of(key) != new.annotations_as_written().value_of(key);
     let all = [(enabled, "enabled"), (annotated(names::HOLD), "hold"), (annotated(names::ALLOW_DELETION), "allow-deletion")];
     let changes: Vec<_> = all.into_iter().filter_map(|(is, word)| is.then_some(word)).collect();
     let reason = if changes.is_empty() { Reason::NothingToGuard } else { Reason::SwitchChanged };
@@ -112,13 +116,13 @@ enum Act {
 impl Request {
     fn read(review: &Review<'_>) -> Result<Self, GuardError> {
         let old = review.old_set()?.ok_or(GuardError::NoObject)?;
-        let name = old.name().into_owned();
+        let name = old.name().to_owned();
         if review.verb == Verb::Delete {
-            let loses_claims = review.parsed::<StatefulSet>("oldObject")?.is_some_and(|set| deletes_claims(&set, WHEN_DELETED));
+            let loses_claims = review.old_set()?.is_some_and(|set| deletes_claims(&set, WHEN_DELETED));
             return Ok(Self {
                 name,
                 act: Act::Delete,
-                stored: Some(old.known()),
+                stored: Some(stateful_set::stored_object(old)),
                 annotations: None,
                 loses_claims,
                 renumbers: false,
@@ -126,16 +130,19 @@ impl Request {
         }
         let new = review.set()?.ok_or(GuardError::NoObject)?;
         if review.subresource.is_some() {
-            let (name, act) = (review.name.clone().into_owned(), Act::Scale { from: old.scale(), to: new.scale() });
+            let (name, act) = (
+                review.name.clone().into_owned(),
+                Act::Scale { from: stateful_set::of_scale(old), to: stateful_set::of_scale(new) },
+            );
             return Ok(Self { name, act, stored: None, annotations: None, loses_claims: false, renumbers: false });
         }
-        let act = Act::Scale { from: old.replicas(), to: new.replicas() };
+        let act = Act::Scale { from: old.replicas().into(), to: new.replicas().into() };
         let renumbers = old.replicas() > 0 && old.first_ordinal() != new.first_ordinal();
         Ok(Self {
             name,
             act,
-            stored: Some(old.known()),
-            annotations: Some(new.known().annotations),
+            stored: Some(stateful_set::stored_object(old)),
+            annotations: Some(stateful_set::stored_object(new).annotations),
             loses_claims: false,
             renumbers,
         })
@@ -202,11 +209,11 @@ impl Request {
         now: Timestamp,
     ) -> Result<(), Refusal> {
         let namespace = review.namespace.as_ref();
-        let parsed = |field| review.parsed::<StatefulSet>(field).ok().flatten();
         let Act::Scale { from, to } = self.act else {
-            return parsed("oldObject").map_or(Ok(()), |set| deletion::check(&set, namespace, policy, facts, now));
+            return review.old_set().ok().flatten().map_or(Ok(()), |set| deletion::check(&set, namespace, policy, facts, now));
         };
-        let set = if review.subresource.is_some() { stored.whole.as_deref().cloned() } else { parsed("object") };
+        let set =
+            if review.subresource.is_some() { stored.whole.as_deref().cloned() } else { review.set().ok().flatten().cloned() };
         let (Some(mut set), Ok(from), Ok(to)) = (set, u32::try_from(from), u32::try_from(to)) else { return Ok(()) };
         set.declared_replicas_mut().set(to);
         let scaling = Scaling { set: &set, from, namespace, policy, facts };
@@ -274,7 +281,7 @@ impl Request {
             }
             Act::Delete => {
                 (policy.protect.deletion == Deletion::Deny && !deletion::is_allowed(&stored.annotations)).then(|| {
-                    let gitops = review.old_object().ok().flatten().and_then(Object::gitops);
+                    let gitops = review.old_object().ok().flatten().and_then(GitOps::of);
                     let annotate = Advice { gitops, namespace: &review.namespace, set }.annotate_for_now(names::ALLOW_DELETION, "true");
                     let message = format!(
                         "policy {name} denies the deletion of StatefulSet {set}: first run {annotate}, or keep its pods with --cascade=orphan"

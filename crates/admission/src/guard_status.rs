@@ -16,10 +16,11 @@ use guardian_hook::protocol::{Installed, SPEC_VARIABLE};
 use guardian_objects::{StatefulSet, names};
 use guardian_policy::Policy;
 use guardian_recognition::PreStop;
+use json_patch::Patch;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::{ClusterFacts, Decision, InjectionRecord, Patch, Reason, Review, ReviewError, Settings, Verdict, in_place};
+use crate::{ClusterFacts, Decision, InjectionRecord, Reason, Review, ReviewError, Settings, Verdict, in_place};
 
 /// The annotation that `kubectl rollout restart` sets in a template.
 const RESTARTED: &str = "kubectl.kubernetes.io/restartedAt";
@@ -36,7 +37,7 @@ pub struct GuardStatus {
     /// Name and revision of the policy that would guard it once it is approved. Then no policy is in force.
     pub awaits: Option<(String, String)>,
     /// What was written into its template. If nothing waits, it names the policy in force, whose part for templates is the same.
-    pub record: Option<InjectionRecord<'static>>,
+    pub record: Option<InjectionRecord>,
     /// Why the StatefulSet is on hold, if it is.
     pub hold: Option<String>,
     /// Whether an annotation excludes the StatefulSet from all policies.
@@ -91,9 +92,6 @@ pub enum GuardStatusError {
     /// The patch does not fit.
     #[error("the patch does not fit: {0}")]
     Patch(#[from] json_patch::PatchError),
-    /// The patch cannot be read.
-    #[error("the patch cannot be read: {0}")]
-    Operations(#[from] serde_json::Error),
 }
 
 /// Decides about `object` as the webhook does when it is created, or updated if `old` is stored.
@@ -143,9 +141,8 @@ pub fn ejected(set: &StatefulSet) -> Result<StatefulSet, GuardStatusError> {
 }
 
 fn apply(patch: &Patch, object: &StatefulSet) -> Result<StatefulSet, GuardStatusError> {
-    let patch: json_patch::Patch = serde_json::from_str(patch.json())?;
     let mut json = object.as_json().clone();
-    json_patch::patch(&mut json, &patch)?;
+    json_patch::patch(&mut json, patch)?;
     Ok(StatefulSet::from_json(json))
 }
 
@@ -326,14 +323,14 @@ impl GuardStatus {
 
 /// What was written into the template of the StatefulSet; `None` if there is no valid record.
 #[must_use]
-pub fn record(set: &StatefulSet) -> Option<InjectionRecord<'static>> {
+pub fn record(set: &StatefulSet) -> Option<InjectionRecord> {
     serde_json::from_str(set.template().annotation(names::INJECTED)?).ok()
 }
 
 /// The name of the policy that guards a StatefulSet, through its template or in place.
 #[must_use]
 pub fn guarding_policy(set: &StatefulSet) -> Option<String> {
-    record(set).map(|record| record.policy.into_owned()).or_else(|| set.annotation(names::IN_PLACE).map(str::to_owned))
+    record(set).map(|record| record.policy).or_else(|| set.annotation(names::IN_PLACE).map(str::to_owned))
 }
 
 /// Whether a StatefulSet has the guardian's part in its template, or is guarded in place.

@@ -10,7 +10,7 @@
 //!
 //! | files | what |
 //! |---|---|
-//! | `review`, `object`, `stateful_set` | what is requested: the request, an object in it, and more of a StatefulSet |
+//! | `review`, `lazy_object`, `stateful_set` | what is requested: the request, an object in it, and who has written the fields of a StatefulSet |
 //! | `facts`, `limits` | what is known about the cluster, and what its namespaces allow |
 //! | `verdict`, `edit`, `edits` | what is answered, with all reasons, and what the user has changed |
 //! | `rewrite`, `pin` | a StatefulSet: which policy guards it, and whether its template changes at all |
@@ -27,8 +27,7 @@
 //! | `protection` | deletions of a protected namespace, and of its PVCs |
 //! | `recreation` | an update that would stop all pods at once |
 //! | `volumes`, `fixed_fields` | the size of a new PVC, and warnings about changes that Kubernetes refuses |
-//! | `json`, `shape`, `digest` | JSON that is read in place: its values, their types, and a digest of them |
-//! | `tree`, `editor`, `patch` | JSON that is edited, and the patch that comes of it |
+//! | `json`, `shape`, `digest`, `editor` | look-ups in a template, the types of its fields, a digest of values, and edits that become a patch |
 //! | `layout`, `succession` | which templates fit an exchange of the data, and whether a new StatefulSet takes the place of another one |
 //! | `guard_status`, `in_place` | how a StatefulSet is guarded now, and whether its running pods can be guarded |
 
@@ -50,10 +49,9 @@ pub mod guard_status;
 pub mod in_place;
 mod json;
 pub mod layout;
+mod lazy_object;
 mod limits;
 mod managers;
-mod object;
-mod patch;
 mod pin;
 mod plan;
 mod protection;
@@ -73,7 +71,6 @@ mod successor;
 mod template;
 #[cfg(test)]
 mod tests;
-mod tree;
 mod validate;
 mod verdict;
 mod volumes;
@@ -84,14 +81,12 @@ pub use delay::{sync_lease, unrecorded};
 pub use edit::{Edit, EditAction, Edits};
 pub use facts::{ClusterFacts, Members, Pod, Revision, Setback, Settings, StoredObject};
 use jiff::Timestamp;
-use json::Json;
-pub use json::JsonError;
+use json_patch::Patch;
+pub use lazy_object::MAX_TREE;
 pub use limits::Limits;
-pub use patch::Patch;
 pub use plan::stop_seconds;
 pub use plan::{patience, ready_within};
 pub use record::InjectionRecord;
-use review::ConfigMap;
 pub use review::{Author, Resource, Review, ReviewError, Verb};
 pub use shape::ShapeError;
 pub use successor::identity;
@@ -133,7 +128,7 @@ pub fn validate(review: &Review<'_>, facts: &ClusterFacts, now: Timestamp) -> Ve
     let resource = (review.resource.group.as_ref(), review.resource.plural.as_ref());
     let (of_a_set, of_a_pod) = (resource == ("apps", "statefulsets"), resource == ("", "pods"));
     let verdict = match (review.kind.as_str(), review.subresource.as_deref().unwrap_or_default(), review.verb) {
-        ("v1/ConfigMap", "", Verb::Create | Verb::Update) => match review.parsed::<ConfigMap>("object") {
+        ("v1/ConfigMap", "", Verb::Create | Verb::Update) => match review.config_map() {
             Ok(Some(map)) if !review.is_terminating() => validate::policy(review, &map, facts),
             Ok(Some(_)) => Verdict::untouched(Reason::Terminating),
             Ok(None) => Verdict::untouched(Reason::NotOurs),
@@ -162,9 +157,9 @@ pub fn validate(review: &Review<'_>, facts: &ClusterFacts, now: Timestamp) -> Ve
 
 /// The selector, as JSON, for the pods of the StatefulSet in a request; `None` if it has no replicas.
 #[must_use]
-pub fn selector<'r>(review: &'r Review<'_>) -> Option<&'r str> {
+pub fn selector(review: &Review<'_>) -> Option<String> {
     let set = review.set().ok()?.filter(|set| set.replicas() > 0 || review.verb == Verb::Update)?;
-    set.selector().map(Json::text)
+    (!set.selector().is_absent()).then(|| set.selector().as_json().to_string())
 }
 
 /// The patch that removes the guardian's part from a stored StatefulSet and restores the user's fields; empty if there is none.

@@ -2,11 +2,12 @@
 //!
 //! A prune deletes the policy together with what it protects, so the ledgers remember the protection. Whatever is unknown allows the deletion.
 
+use guardian_objects::Object;
+use guardian_objects::gitops::GitOps;
 use guardian_objects::names;
 use guardian_policy::Labels;
 
 use super::facts::ClusterFacts;
-use super::object::Object;
 use super::review::Review;
 use super::verdict::{Question, Reason, Verdict};
 
@@ -26,8 +27,9 @@ pub(super) fn namespace(review: &Review<'_>, facts: &ClusterFacts) -> Verdict {
 /// Decides whether a PVC may be deleted. One that no release owns is deleted only on purpose, as for the replacement of a member.
 pub(super) fn claim(review: &Review<'_>, facts: &ClusterFacts) -> Verdict {
     let Ok(Some(claim)) = review.old_object() else { return Verdict::untouched(Reason::Unreadable) };
-    let is_of_helm = ["meta.helm.sh/release-name", "helm.sh/hook"].iter().any(|key| claim.annotations().value_of(key).is_some());
-    if !is_of_helm && claim.gitops().is_none() {
+    let is_of_helm =
+        ["meta.helm.sh/release-name", "helm.sh/hook"].iter().any(|key| claim.annotations_as_written().value_of(key).is_some());
+    if !is_of_helm && GitOps::of(claim).is_none() {
         return Verdict::untouched(Reason::NothingToGuard);
     }
     let (namespace, name) = (review.namespace.as_ref(), claim.name());
@@ -55,7 +57,7 @@ pub(super) fn owner_of_claims(review: &Review<'_>, facts: &ClusterFacts) -> Verd
 }
 
 /// Like [`judge`], for an object in the namespace, which the state of the namespace can exempt as well.
-fn judge_inside(object: Object<'_>, namespace: &str, facts: &ClusterFacts, denial: impl Fn(&str) -> String) -> Verdict {
+fn judge_inside(object: &Object, namespace: &str, facts: &ClusterFacts, denial: impl Fn(&str) -> String) -> Verdict {
     let verdict = judge(object, namespace, facts, denial);
     if verdict.reason != Reason::DeletionDenied {
         return verdict;
@@ -68,8 +70,8 @@ fn judge_inside(object: Object<'_>, namespace: &str, facts: &ClusterFacts, denia
 }
 
 /// `denial` makes the message from the name of what protects the namespace.
-fn judge(object: Object<'_>, namespace: &str, facts: &ClusterFacts, denial: impl Fn(&str) -> String) -> Verdict {
-    if object.is_terminating() {
+fn judge(object: &Object, namespace: &str, facts: &ClusterFacts, denial: impl Fn(&str) -> String) -> Verdict {
+    if object.is_deleted() {
         return Verdict::untouched(Reason::Terminating);
     }
     let mut policies = facts.policies.get(namespace).into_iter().flatten().map(|(_, policy)| policy);
@@ -80,8 +82,8 @@ fn judge(object: Object<'_>, namespace: &str, facts: &ClusterFacts, denial: impl
         (None, Some([])) => return Verdict::untouched(Reason::NothingToGuard),
         (None, None) => return Verdict { question: Some(Question::Protection), ..Verdict::untouched(Reason::NothingToGuard) },
     };
-    let verdict =
-        exemption(&object.annotations()).unwrap_or_else(|| Verdict::deny(Reason::DeletionDenied, 403, denial(&protector)));
+    let verdict = exemption(&object.annotations_as_written())
+        .unwrap_or_else(|| Verdict::deny(Reason::DeletionDenied, 403, denial(&protector)));
     Verdict { policy: policy.map(|policy| policy.version()), ..verdict }
 }
 

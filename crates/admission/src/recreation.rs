@@ -4,17 +4,20 @@
 
 use guardian_policy::Policy;
 
-use super::json::Json;
 use super::review::{Review, Verb};
+use crate::stateful_set::is_rolling_out;
 
 /// Why the request is denied, if it begins such an update, or changes the strategy in the middle of one.
 pub(super) fn denial(review: &Review<'_>, policy: &Policy) -> Option<String> {
     let is_update = review.verb == Verb::Update && review.subresource.is_none();
     let (old, new) = (review.old_set().ok().filter(|_| is_update)??, review.set().ok()??);
-    policy.update.as_ref().filter(|update| !update.recreate && new.is_recreated() && old.replicas().min(new.replicas()) > 1)?;
-    let is_changed = old.template().map(Json::text) != new.template().map(Json::text);
+    policy
+        .update
+        .as_ref()
+        .filter(|update| !update.recreate && new.strategy_type() == "Recreate" && old.replicas().min(new.replicas()) > 1)?;
+    let is_changed = old.template() != new.template();
     // While no pod is ready, the update may be the repair, and it interrupts nothing.
-    let stops_pods = old.ready_replicas() > 0 && (is_changed || !old.is_recreated() && old.is_rolling_out());
+    let stops_pods = old.ready_replicas() > 0 && (is_changed || old.strategy_type() != "Recreate" && is_rolling_out(old));
     stops_pods.then(|| {
         format!(
             "with `updateStrategy.type: Recreate`, this change would stop all pods of StatefulSet {} at once, but policy {} updates them one \

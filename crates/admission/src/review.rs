@@ -1,15 +1,17 @@
-//! The request: an `AdmissionReview` of `admission.k8s.io/v1`, read without copying the object.
+//! The request: an `AdmissionReview` of `admission.k8s.io/v1`.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use serde::de::{DeserializeOwned, IgnoredAny};
+use guardian_objects::{Object, StatefulSet};
+use serde::de::IgnoredAny;
 use serde::{Deserialize, Deserializer};
+use serde_json::Value;
+use serde_json::value::RawValue;
 
-use super::json::{Document, Json, JsonError};
-use super::object::Object;
-use super::shape::{self, Shape, ShapeError, optional, required};
-use super::stateful_set::StatefulSet;
+use super::json::Lookup as _;
+use super::lazy_object::{LazyObject, MAX_TREE};
+use super::shape::{self, Shape, ShapeError};
 
 /// An admission request. Borrows from the body.
 #[derive(Debug)]
@@ -32,30 +34,39 @@ pub struct Review<'a> {
     pub user: Cow<'a, str>,
     /// Whether this is a dry run: nothing is stored.
     pub dry_run: bool,
-    /// The parsed body.
-    document: Document<'a>,
+    user_info: Option<&'a RawValue>,
+    pub(super) options: Options,
+    object: Option<LazyObject<'a>>,
+    old_object: Option<LazyObject<'a>>,
 }
 
 /// The user who sent the request, with everything that an authorizer may need.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(default)]
 pub struct Author {
     /// The user's name.
+    #[serde(rename = "username", deserialize_with = "or_default")]
     pub user: String,
     /// Distinguishes users of the same name.
     pub uid: Option<String>,
     /// The user's groups.
+    #[serde(deserialize_with = "or_default")]
     pub groups: Vec<String>,
     /// Further attributes from the authenticator.
+    #[serde(deserialize_with = "or_default")]
     pub extra: BTreeMap<String, Vec<String>>,
 }
 
 /// The resource, in the API version that the webhook's rules name. With `matchPolicy: Equivalent` the user may have used another
 /// version; then the API server has converted the objects, so `requestKind` and `requestResource` are not read.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
 pub struct Resource<'a> {
     /// API group; empty for the core group.
+    #[serde(borrow)]
     pub group: Cow<'a, str>,
     /// Plural name, in lower case.
+    #[serde(borrow, rename = "resource")]
     pub plural: Cow<'a, str>,
 }
 
@@ -76,12 +87,9 @@ pub enum Verb {
 /// Why a body is not a valid review.
 #[derive(Debug, thiserror::Error)]
 pub enum ReviewError {
-    /// Not JSON.
+    /// It is no JSON, or has another structure.
     #[error("the body is not an AdmissionReview: {0}")]
-    Json(#[from] JsonError),
-    /// JSON of another structure.
-    #[error("the body is not an AdmissionReview: {0}")]
-    Shape(#[from] ShapeError),
+    Json(#[from] serde_json::Error),
     /// Another kind or API version.
     #[error("{0}/{1} is not supported: send an AdmissionReview of admission.k8s.io/v1")]
     Version(String, String),
@@ -96,25 +104,57 @@ pub enum ReviewError {
     Verb(String),
 }
 
-const REVIEW: Shape =
-    Shape::Object(&[required("apiVersion", Shape::Text), required("kind", Shape::Text), optional("request", REQUEST)]);
-const REQUEST: Shape = Shape::Object(&[
-    optional("uid", Shape::Text),
-    required(
-        "kind",
-        Shape::Object(&[required("group", Shape::Text), required("version", Shape::Text), required("kind", Shape::Text)]),
-    ),
-    optional("resource", Shape::Object(&[optional("group", Shape::Text), optional("resource", Shape::Text)])),
-    optional("subResource", Shape::Text),
-    required("operation", Shape::Text),
-    optional("namespace", Shape::Text),
-    optional("name", Shape::Text),
-    optional("userInfo", Shape::Object(&[optional("username", Shape::Text), optional("uid", Shape::Text)])),
-    optional("dryRun", Shape::Bool),
-    optional("object", Shape::Any),
-    optional("oldObject", Shape::Any),
-    optional("options", Shape::Any),
-]);
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Body<'a> {
+    api_version: String,
+    kind: String,
+    #[serde(borrow)]
+    request: Option<Request<'a>>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Request<'a> {
+    uid: Option<Cow<'a, str>>,
+    kind: GroupVersionKind,
+    #[serde(borrow)]
+    resource: Option<Resource<'a>>,
+    sub_resource: Option<Cow<'a, str>>,
+    operation: String,
+    namespace: Option<Cow<'a, str>>,
+    name: Option<Cow<'a, str>>,
+    #[serde(borrow)]
+    user_info: Option<&'a RawValue>,
+    dry_run: Option<bool>,
+    #[serde(borrow)]
+    object: Option<&'a RawValue>,
+    #[serde(borrow)]
+    old_object: Option<&'a RawValue>,
+    #[serde(borrow)]
+    options: Option<&'a RawValue>,
+}
+
+#[derive(Deserialize)]
+struct GroupVersionKind {
+    group: String,
+    version: String,
+    kind: String,
+}
+
+#[derive(Deserialize)]
+struct UserName<'a> {
+    username: Option<Cow<'a, str>>,
+}
+
+/// The options of a request that admission reads.
+#[derive(Debug, Default, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Options {
+    pub(super) field_manager: Option<String>,
+    propagation_policy: Option<String>,
+    orphan_dependents: Option<bool>,
+}
 
 impl<'a> Review<'a> {
     /// Parses the body of a webhook call.
@@ -122,43 +162,43 @@ impl<'a> Review<'a> {
     /// # Errors
     /// If it is not a review of `admission.k8s.io/v1` with a uid.
     pub fn parse(body: &'a str) -> Result<Self, ReviewError> {
-        let document = Document::read(body)?;
-        let review = document.root();
-        shape::check(review, &REVIEW)?;
-        let text = |of: Option<Json<'_>>, member: &str| of.and_then(|of| document.content(of.get(member)?)).unwrap_or_default();
-        let (version, kind) = (text(Some(review), "apiVersion"), text(Some(review), "kind"));
-        if kind != "AdmissionReview" || version != "admission.k8s.io/v1" {
-            return Err(ReviewError::Version(version.into_owned(), kind.into_owned()));
+        let Body { api_version, kind, request } = serde_json::from_str(body)?;
+        if kind != "AdmissionReview" || api_version != "admission.k8s.io/v1" {
+            return Err(ReviewError::Version(api_version, kind));
         }
-        let request = review.get("request").ok_or(ReviewError::NoRequest)?;
-        let of_request = |member: &str| text(Some(request), member);
-        let uid = of_request("uid");
-        if uid.is_empty() {
-            return Err(ReviewError::NoUid);
-        }
-        let [group, version, kind] = ["group", "version", "kind"].map(|member| text(request.get("kind"), member));
-        let [resource_group, plural] = ["group", "resource"].map(|member| text(request.get("resource"), member));
-        let subresource = Some(of_request("subResource")).filter(|s| !s.is_empty());
-        // The options of an eviction are in the object.
-        let eviction = request.get("object").filter(|_| subresource.as_deref() == Some("eviction"));
-        let dry_eviction = eviction.and_then(|eviction| eviction.get("deleteOptions")?.get("dryRun")?.items().next());
-        Ok(Self {
-            uid,
+        let request = request.ok_or(ReviewError::NoRequest)?;
+        let GroupVersionKind { group, version, kind } = request.kind;
+        let user: Option<UserName<'_>> = request.user_info.map(|user| serde_json::from_str(user.get())).transpose()?;
+        let mut review = Self {
+            uid: request.uid.filter(|uid| !uid.is_empty()).ok_or(ReviewError::NoUid)?,
             kind: if group.is_empty() { format!("{version}/{kind}") } else { format!("{group}/{version}/{kind}") },
-            resource: Resource { group: resource_group, plural },
-            subresource,
-            verb: Verb::read(&of_request("operation"))?,
-            namespace: of_request("namespace"),
-            name: of_request("name"),
-            user: text(request.get("userInfo"), "username"),
-            dry_run: dry_eviction.is_some() || request.get("dryRun").is_some_and(|dry| dry.text() == "true"),
-            document,
-        })
+            resource: request.resource.unwrap_or_default(),
+            subresource: request.sub_resource.filter(|subresource| !subresource.is_empty()),
+            verb: Verb::read(&request.operation)?,
+            namespace: request.namespace.unwrap_or_default(),
+            name: request.name.unwrap_or_default(),
+            user: user.and_then(|user| user.username).unwrap_or_default(),
+            dry_run: request.dry_run.unwrap_or_default(),
+            user_info: request.user_info,
+            // Options that cannot be read exempt nothing.
+            options: request.options.and_then(|options| serde_json::from_str(options.get()).ok()).unwrap_or_default(),
+            object: request.object.map(LazyObject::new),
+            old_object: request.old_object.map(LazyObject::new),
+        };
+        review.dry_run |= review.is_dry_eviction();
+        Ok(review)
     }
 
-    /// A member of the request; `None` if it is absent or `null`.
-    pub(super) fn request(&self, member: &str) -> Option<Json<'_>> {
-        self.document.root().get("request")?.get(member)
+    /// The options of an eviction are in its object.
+    fn is_dry_eviction(&self) -> bool {
+        let stages = || self.object().ok()??.as_json().at(&["deleteOptions", "dryRun"])?.items().next();
+        self.subresource.as_deref() == Some("eviction") && stages().is_some()
+    }
+
+    /// The most memory that its objects take when they are parsed, in bytes.
+    #[must_use]
+    pub fn tree_size(&self) -> usize {
+        self.object.iter().chain(&self.old_object).map(|object| object.tree_size.min(MAX_TREE)).sum()
     }
 
     /// The user, parsed only on demand because most decisions need at most the name.
@@ -166,68 +206,59 @@ impl<'a> Review<'a> {
     /// # Errors
     /// If the groups or other attributes do not have the types that API servers send.
     pub fn author(&self) -> Result<Author, serde_json::Error> {
-        let user = self.request("userInfo");
-        let of_user = |member: &str| user.and_then(|user| user.get(member)).map(Json::text);
-        Ok(Author {
-            user: self.user.clone().into_owned(),
-            uid: of_user("uid").map(serde_json::from_str).transpose()?,
-            groups: of_user("groups").map(serde_json::from_str).transpose()?.unwrap_or_default(),
-            extra: of_user("extra").map(serde_json::from_str).transpose()?.unwrap_or_default(),
-        })
+        self.user_info.map_or_else(|| Ok(Author::default()), |user| serde_json::from_str(user.get()))
     }
 
-    /// A member of the request, parsed as a whole.
-    ///
-    /// # Errors
-    /// If a field has another type than in `T`.
-    pub(super) fn parsed<T: DeserializeOwned>(&self, member: &str) -> Result<Option<T>, serde_json::Error> {
-        self.request(member).map(|json| serde_json::from_str(json.text())).transpose()
+    /// The new ConfigMap. The braces in its scripts would count as objects, so it is read without a tree.
+    pub(super) fn config_map(&self) -> Result<Option<ConfigMap>, serde_json::Error> {
+        self.object.as_ref().map(|object| serde_json::from_str(object.text)).transpose()
     }
 
-    /// The new object.
-    ///
-    /// # Errors
-    /// If a field that is read has the wrong type.
-    pub(super) fn object(&self) -> Result<Option<Object<'_>>, ShapeError> {
-        self.request("object").map(Object::read).transpose()
+    pub(super) fn old_config_map(&self) -> Result<Option<ConfigMap>, serde_json::Error> {
+        self.old_object.as_ref().map(|object| serde_json::from_str(object.text)).transpose()
+    }
+
+    /// The new object. It fails if that is too large, or if a field that is read has the wrong type.
+    pub(super) fn object(&self) -> Result<Option<&Object>, ShapeError> {
+        Ok(checked(self.object.as_ref(), &shape::OBJECT)?.map(Object::from_json_ref))
     }
 
     /// The stored object.
-    ///
-    /// # Errors
-    /// As for [`Self::object`].
-    pub(super) fn old_object(&self) -> Result<Option<Object<'_>>, ShapeError> {
-        self.request("oldObject").map(Object::read).transpose()
+    pub(super) fn old_object(&self) -> Result<Option<&Object>, ShapeError> {
+        Ok(checked(self.old_object.as_ref(), &shape::OBJECT)?.map(Object::from_json_ref))
     }
 
-    /// The new StatefulSet.
-    ///
-    /// # Errors
-    /// If a field that is read has the wrong type.
-    pub(super) fn set(&self) -> Result<Option<StatefulSet<'_>>, ShapeError> {
-        self.request("object").map(StatefulSet::read).transpose()
+    /// The new StatefulSet, or its Scale.
+    pub(super) fn set(&self) -> Result<Option<&StatefulSet>, ShapeError> {
+        Ok(checked(self.object.as_ref(), &shape::SET)?.map(StatefulSet::from_json_ref))
     }
 
-    /// The stored StatefulSet.
-    ///
-    /// # Errors
-    /// As for [`Self::set`].
-    pub(super) fn old_set(&self) -> Result<Option<StatefulSet<'_>>, ShapeError> {
-        self.request("oldObject").map(StatefulSet::read).transpose()
+    /// The stored StatefulSet, or its Scale.
+    pub(super) fn old_set(&self) -> Result<Option<&StatefulSet>, ShapeError> {
+        Ok(checked(self.old_object.as_ref(), &shape::SET)?.map(StatefulSet::from_json_ref))
     }
 
-    /// Whether a deletion keeps the object's dependents. `orphanDependents` is the deprecated form. Unreadable options exempt nothing.
+    /// The stored and the new object of an update.
+    pub(super) fn both_objects(&self) -> Option<(&Value, &Value)> {
+        Some((self.old_object.as_ref()?.tree().ok()?, self.object.as_ref()?.tree().ok()?))
+    }
+
+    /// Whether a deletion keeps the object's dependents. `orphanDependents` is the deprecated form.
     pub(super) fn orphans(&self) -> bool {
-        let option = |name: &str| self.request("options").and_then(|options| options.get(name));
-        option("propagationPolicy").is_some_and(|policy| policy.is("Orphan"))
-            || option("orphanDependents").is_some_and(|orphans| orphans.text() == "true")
+        self.options.propagation_policy.as_deref() == Some("Orphan") || self.options.orphan_dependents == Some(true)
     }
 
     /// Whether the stored object is being deleted. The new object is not consulted: users could set the field there to bypass the
     /// guards, because the API server clears it only afterwards.
     pub(super) fn is_terminating(&self) -> bool {
-        self.old_object().is_ok_and(|old| old.is_some_and(Object::is_terminating))
+        self.old_object().is_ok_and(|old| old.is_some_and(Object::is_deleted))
     }
+}
+
+fn checked<'o>(object: Option<&'o LazyObject<'_>>, shape: &Shape) -> Result<Option<&'o Value>, ShapeError> {
+    let Some(object) = object else { return Ok(None) };
+    let tree = object.tree()?;
+    shape.check(tree).map(|()| Some(tree))
 }
 
 impl Verb {

@@ -1,5 +1,10 @@
 //! Decides how a StatefulSet is changed, and by which policy.
 
+use crate::editor;
+use crate::stateful_set;
+use crate::stateful_set::template_of;
+use serde_json::Value;
+use serde_json::json;
 use std::sync::Arc;
 
 use guardian_objects::names;
@@ -7,15 +12,13 @@ use guardian_policy::opt_out::{self, is_out};
 use guardian_policy::{Collect, Labels, Outdated, Policy};
 
 use super::facts::{ClusterFacts, Settings};
-use super::json::{Document, Json};
 use super::pin::{self, Before};
 use super::review::{Review, Verb};
 use super::shape::ShapeError;
-use super::stateful_set::StatefulSet;
 use super::template::items;
-use super::tree::View;
 use super::verdict::{Decision, Question, Reason, Verdict};
 use super::{delay, fit, plan, record};
+use guardian_objects::StatefulSet;
 
 /// Decides how a StatefulSet is changed.
 pub(super) fn judge(review: &Review<'_>, facts: &ClusterFacts, settings: &Settings) -> Verdict {
@@ -27,15 +30,15 @@ pub(super) fn judge(review: &Review<'_>, facts: &ClusterFacts, settings: &Settin
 
 /// The question that the verdict about a changed template will most likely have.
 pub(super) fn foresee(review: &Review<'_>, facts: &ClusterFacts) -> Option<Question> {
-    let (set, old) = (review.set().ok()??, review.old_set().ok()?.filter(|old| !old.is_terminating())?);
-    let (template, old_template) = set.template().zip(old.template()).filter(|(new, old)| new.text() != old.text())?;
+    let (set, old) = (review.set().ok()??, review.old_set().ok()?.filter(|old| !old.is_deleted())?);
+    let (template, old_template) = template_of(set).zip(template_of(old)).filter(|(new, old)| new != old)?;
     // With another record, this is the second call for the same request, or the output of `guardian inject`.
     if record::text(template).is_some_and(|record| Some(record) != record::text(old_template)) {
         return None;
     }
-    let (policy, _others) = facts.choose(&review.namespace, &set.name(), &set.labels(), &set.annotations())?;
-    let needs_limits =
-        policy.collect == Collect::Agent || items(View::Original(template), "containers").any(plan::can_request_less);
+    let (policy, _others) =
+        facts.choose(&review.namespace, set.name(), &set.labels_as_written(), &set.annotations_as_written())?;
+    let needs_limits = policy.collect == Collect::Agent || items(template, "containers").any(plan::can_request_less);
     Some(if needs_limits { Question::PoliciesAndLimits } else { Question::Policies })
 }
 
@@ -43,7 +46,7 @@ pub(super) fn foresee(review: &Review<'_>, facts: &ClusterFacts) -> Option<Quest
 fn rewrite(review: &Review<'_>, facts: &ClusterFacts, settings: &Settings) -> Result<Verdict, RewriteError> {
     let old = review.old_set();
     let terminating = match &old {
-        Ok(old) => old.is_some_and(|old| old.is_terminating()),
+        Ok(old) => old.is_some_and(|old| old.is_deleted()),
         // The metadata may be readable by itself.
         Err(_) => review.is_terminating(),
     };
@@ -51,18 +54,18 @@ fn rewrite(review: &Review<'_>, facts: &ClusterFacts, settings: &Settings) -> Re
         return Ok(Verdict::untouched(Reason::Terminating));
     }
     let Some(set) = review.set()? else { return Ok(Verdict::untouched(Reason::NotOurs)) };
-    let Some(template) = set.template() else { return Ok(Verdict::untouched(Reason::NotOurs)) };
+    let Some(template) = template_of(set) else { return Ok(Verdict::untouched(Reason::NotOurs)) };
     let old = old?;
     if review.verb == Verb::Update && old.is_none() {
         return Err(RewriteError::NoOldObject);
     }
     let mut verdict = rewrite_template(review, (old, set, template), facts, settings)?;
-    if verdict.reason != Reason::TemplateUnchanged && set.lacks_partition() {
+    if verdict.reason != Reason::TemplateUnchanged && stateful_set::lacks_partition(set) {
         complete_strategy(review, &set, facts, &mut verdict);
     }
     // A merge leaves it beside the new type, and the API server would refuse that.
-    if set.has_idle_partition() {
-        verdict.patch.remove(("/spec/updateStrategy/rollingUpdate", &[]));
+    if stateful_set::has_idle_partition(set) {
+        verdict.patch.0.push(editor::remove(&["spec", "updateStrategy", "rollingUpdate"]));
         verdict.decision = Decision::Patched;
         verdict.changes.push("updateStrategy");
     }
@@ -74,10 +77,10 @@ fn rewrite(review: &Review<'_>, facts: &ClusterFacts, settings: &Settings) -> Re
 
 /// Without `rollingUpdate`, Kubernetes recreates pods from the old template while others have it, unless the highest ordinal always comes first. That is not
 /// the order of a guarded update, nor that in which pods break.
-fn complete_strategy(review: &Review<'_>, set: &StatefulSet<'_>, facts: &ClusterFacts, verdict: &mut Verdict) {
-    let policy = facts.choose(&review.namespace, &set.name(), &set.labels(), &set.annotations());
+fn complete_strategy(review: &Review<'_>, set: &StatefulSet, facts: &ClusterFacts, verdict: &mut Verdict) {
+    let policy = facts.choose(&review.namespace, set.name(), &set.labels_as_written(), &set.annotations_as_written());
     if policy.is_some_and(|(policy, _others)| policy.update.is_some() || policy.unblocks) {
-        verdict.patch.add(("/spec/updateStrategy/rollingUpdate", &[]), View::Text(r#"{"partition":0}"#));
+        verdict.patch.0.push(editor::add(&["spec", "updateStrategy", "rollingUpdate"], json!({"partition": 0})));
         verdict.decision = Decision::Patched;
         verdict.changes.push("updateStrategy");
     }
@@ -85,17 +88,16 @@ fn complete_strategy(review: &Review<'_>, set: &StatefulSet<'_>, facts: &Cluster
 
 fn rewrite_template(
     review: &Review<'_>,
-    (old, set, template): (Option<StatefulSet<'_>>, StatefulSet<'_>, Json<'_>),
+    (old, set, template): (Option<&StatefulSet>, &StatefulSet, &Value),
     facts: &ClusterFacts,
     settings: &Settings,
 ) -> Result<Verdict, RewriteError> {
-    let old_template = old.and_then(StatefulSet::template);
-    if old_template.map(Json::text) == Some(template.text()) {
+    let old_template = old.and_then(template_of);
+    if old_template == Some(template) {
         return Ok(Verdict::untouched(Reason::TemplateUnchanged));
     }
-    let carried = facts.carried.as_deref().filter(|_| old.is_none()).and_then(|json| Document::read(json).ok());
-    let carried = carried.as_ref().map(|document| Before::Carried(document.root()));
-    let before = old_template.map(Before::Stored).or(carried);
+    let carried: Option<Value> = facts.carried.as_deref().and_then(|json| serde_json::from_str(json).ok());
+    let before = if old.is_some() { old_template.map(Before::Stored) } else { carried.as_ref().map(Before::Carried) };
 
     let Guard { policy, waiting, warnings } = guard(review, &set, facts);
     let rewrite = |policy| {
@@ -106,14 +108,14 @@ fn rewrite_template(
         None => fit::with_lint_errors(rewrite(policy)?, policy, set),
     };
     let is_written = matches!(verdict.reason, Reason::Injected | Reason::AlreadyInjected);
-    let left_behind = old.and_then(StatefulSet::revision_left_behind).filter(|_| is_written);
-    if let Some((name, (stored, policy))) = left_behind.as_deref().zip(old_template.zip(policy)) {
+    let left_behind = old.and_then(stateful_set::revision_left_behind).filter(|_| is_written);
+    if let Some((name, (stored, policy))) = left_behind.zip(old.zip(policy)) {
         verdict = reverted(template, stored, name, policy, facts).unwrap_or(verdict);
     }
     // An unapproved edit does not remove what was written while the policy was approved; only deleting the policy does.
     let stays = verdict.reason == Reason::NoPolicy || (verdict.reason == Reason::Removed && old.is_some());
     if policy.is_none() && stays {
-        let is_removed = verdict.reason == Reason::Removed && !is_out(&set.annotations());
+        let is_removed = verdict.reason == Reason::Removed && !is_out(&set.annotations_as_written());
         let guarded_by = || old_template.filter(|_| is_removed).and_then(record::policy);
         if waiting.is_some() {
             verdict = Verdict::untouched(Reason::AwaitsApproval);
@@ -123,14 +125,14 @@ fn rewrite_template(
             verdict = Verdict::untouched(Reason::PolicyUnreadable).warn(warning);
         }
     }
-    if verdict.reason == Reason::Restored && is_out(&set.annotations()) {
+    if verdict.reason == Reason::Restored && is_out(&set.annotations_as_written()) {
         let how = "removes the guardian's part with the next template change, such as `kubectl rollout restart`";
         verdict = verdict.warn(format!("{}: \"false\" {how}", names::INJECT));
     }
     verdict.policy = policy.or(waiting).map(Policy::version);
     verdict.warnings.extend(warnings);
     let is_doubtful = match policy {
-        None => !is_out(&set.annotations()),
+        None => !is_out(&set.annotations_as_written()),
         // The policy may be part of the same `kubectl apply` as the changed template, and its old hooks would stay until the next change. Users wait more
         // often for a create, which trusts the snapshot.
         Some(_) => waiting.is_some() || (old.is_some() && matches!(verdict.reason, Reason::Injected | Reason::AlreadyInjected)),
@@ -147,9 +149,9 @@ fn rewrite_template(
 }
 
 /// The verdict if the request takes an unfinished update back to the revision with this name.
-fn reverted(template: Json<'_>, stored: Json<'_>, revision: &str, policy: &Policy, facts: &ClusterFacts) -> Option<Verdict> {
-    let earlier = facts.revisions.iter().flatten().find(|earlier| earlier.name == revision)?.template.as_json().to_string();
-    pin::returns_to(template, stored, Document::read(&earlier).ok()?.root(), policy)
+fn reverted(template: &Value, stored: &StatefulSet, revision: &str, policy: &Policy, facts: &ClusterFacts) -> Option<Verdict> {
+    let earlier = facts.revisions.iter().flatten().find(|earlier| earlier.name == revision)?.template.as_json();
+    pin::returns_to(template, stored, earlier, policy)
 }
 
 /// Whether a policy of this name is stored but cannot be parsed: then it is not deleted.
@@ -160,11 +162,11 @@ fn is_unreadable(policy: &str, review: &Review<'_>, facts: &ClusterFacts) -> boo
 /// What else has to be known to write what a policy asks for.
 fn question(
     policy: &Policy,
-    (reason, template): (Reason, Json<'_>),
+    (reason, template): (Reason, &Value),
     review: &Review<'_>,
     facts: &ClusterFacts,
 ) -> Option<Question> {
-    let (template, wants_agent) = (View::Original(template), policy.collect == Collect::Agent);
+    let (template, wants_agent) = (template, policy.collect == Collect::Agent);
     // An agent that was left out stays out while the limits are unknown, although its obstacle may be gone by now.
     let may_gain_agent =
         wants_agent && reason == Reason::AlreadyInjected && review.verb == Verb::Update && plan::can_add_agent(template);
@@ -194,12 +196,12 @@ struct Guard<'s> {
     warnings: Vec<String>,
 }
 
-fn guard<'s>(review: &Review<'_>, set: &StatefulSet<'_>, facts: &'s ClusterFacts) -> Guard<'s> {
-    let (labels, annotations) = (set.labels(), set.annotations());
+fn guard<'s>(review: &Review<'_>, set: &StatefulSet, facts: &'s ClusterFacts) -> Guard<'s> {
+    let (labels, annotations) = (set.labels_as_written(), set.annotations_as_written());
     let namespace = review.namespace.as_ref();
     let approve = |name: &str| format!("run `guardian policy approve -n {namespace} {name}`");
-    let Some((policy, others)) = facts.choose(namespace, &set.name(), &labels, &annotations) else {
-        let waiting = facts.choose_waiting(namespace, &set.name(), &labels, &annotations);
+    let Some((policy, others)) = facts.choose(namespace, set.name(), &labels, &annotations) else {
+        let waiting = facts.choose_waiting(namespace, set.name(), &labels, &annotations);
         let named = annotations.value_of(names::POLICY).filter(|_| !is_out(&annotations));
         let warning = match (waiting, named) {
             (Some(Policy { name, .. }), _) => Some(format!("not guarded: policy {name} is not approved: {}", approve(name))),
@@ -208,7 +210,7 @@ fn guard<'s>(review: &Review<'_>, set: &StatefulSet<'_>, facts: &'s ClusterFacts
                 names::POLICY
             )),
             (None, None) => {
-                facts.choose(namespace, &set.name(), &set.pod_labels(), &annotations).map(|(Policy { name, .. }, _)| {
+                facts.choose(namespace, set.name(), &set.pod_labels(), &annotations).map(|(Policy { name, .. }, _)| {
                     format!(
                         "not guarded: policy {name} selects by labels that only the pods have: add them to the StatefulSet itself"
                     )

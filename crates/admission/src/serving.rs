@@ -2,44 +2,39 @@
 //! `kubectl replace` writes the selector without them. Until the controller restored them, the Service would send traffic to pods that were taken out of
 //! it, or to a replica.
 
+use crate::editor;
+use crate::json::Lookup as _;
+use guardian_objects::Object;
+use guardian_objects::{ManagedFields, Service};
+use json_patch::Patch;
 use std::collections::BTreeMap;
 
 use guardian_objects::names;
 use guardian_objects::pinned::{Pin, Selector};
 use guardian_objects::switching::{Switch, usual_selector};
 use guardian_policy::{Labels as _, Traffic};
-use jiff::Timestamp;
 use serde_json::json;
 
 use super::facts::ClusterFacts;
-use super::json::Json;
 use super::managers::keeps_managers;
-use super::object::Object;
-use super::patch::Patch;
 use super::review::Review;
-use super::tree::View;
 use super::verdict::{Question, Reason, Verdict};
 
-const SELECTOR: [&str; 2] = ["spec", "selector"];
-
 /// Whether a Service was last written by a server-side apply: of a manifest, which never had the label.
-fn is_applied(service: Object<'_>) -> bool {
-    let time = |managed: Json<'_>| managed.get("time")?.as_str()?.parse::<Timestamp>().ok();
-    let last = service.managed_fields().filter_map(time).max();
-    let is_applied = |managed: Json<'_>| managed.get("operation").is_some_and(|operation| operation.is("Apply"));
-    service.managed_fields().any(|managed| is_applied(managed) && time(managed) == last)
+fn is_applied(service: &Object) -> bool {
+    let last = service.managed_fields().iter().filter_map(ManagedFields::time).max();
+    service.managed_fields().iter().any(|managed| managed.operation() == "Apply" && managed.time() == last)
 }
 
 /// The selector; empty if the Service selects no pods.
-fn selector_of(service: Object<'_>) -> Selector {
-    let is_external = service.at(&["spec", "type"]).is_some_and(|kind| kind.is("ExternalName"));
-    let entries = service.at(&SELECTOR).filter(|_| !is_external).into_iter().flat_map(Json::members);
-    entries.filter_map(|(key, value)| Some((key.as_str()?.into_owned(), value.as_str()?.into_owned()))).collect()
+fn selector_of(service: &Object) -> Selector {
+    let is_external = service.as_json().at(&["spec", "type"]).is_some_and(|kind| kind == "ExternalName");
+    if is_external { Selector::new() } else { Service::from_json_ref(service.as_json()).selector() }
 }
 
 /// An update of a Service that chooses the same pods as before, apart from what the guardian has changed.
 struct Rewrite<'r> {
-    service: Object<'r>,
+    service: &'r Object,
     /// Whether it drops the label `serving`.
     drops_serving: bool,
     /// The pod that it selects again, and the role that had taken its place.
@@ -48,11 +43,11 @@ struct Rewrite<'r> {
 
 impl<'r> Rewrite<'r> {
     /// `None` if the rest of the selector changes: the new pods may lack the labels, and the controller, which knows them, adds what they have.
-    fn of(old: Object<'_>, service: Object<'r>) -> Option<Self> {
-        let switch = old.annotations().value_of(names::SWITCHING).and_then(|annotation| Switch::parse(&annotation));
+    fn of(old: &Object, service: &'r Object) -> Option<Self> {
+        let switch = old.annotations_as_written().value_of(names::SWITCHING).and_then(|annotation| Switch::parse(&annotation));
         let (mut before, mut after) = (usual_selector(switch.as_ref(), selector_of(old)), selector_of(service));
         let (had_serving, has_serving) = (before.remove(names::SERVING).is_some(), after.remove(names::SERVING).is_some());
-        let moved = old.annotations().value_of(names::PINNED).and_then(|annotation| Pin::parse(&annotation));
+        let moved = old.annotations_as_written().value_of(names::PINNED).and_then(|annotation| Pin::parse(&annotation));
         let pins = moved.filter(|pin| Pin::of(&after).as_ref() == Some(pin)).zip(before.get(names::ROLE).cloned());
         if let Some((pin, role)) = &pins {
             after.retain(|key, _| pin.keys().all(|pinned| pinned != key));
@@ -62,14 +57,14 @@ impl<'r> Rewrite<'r> {
     }
 
     fn keep_role(&self, pin: &Pin, role: &str, patch: &mut Patch) {
-        pin.keys().for_each(|key| patch.remove(("/spec/selector", &[&[key]])));
-        patch.add(("/spec/selector", &[&[names::ROLE]]), View::Text(&json!(role).to_string()));
-        match self.service.annotations() {
+        patch.0.extend(pin.keys().map(|key| editor::remove(&["spec", "selector", key])));
+        patch.0.push(editor::add(&["spec", "selector", names::ROLE], json!(role)));
+        match self.service.annotations_as_written() {
             Some(_) => {
-                patch.add(("/metadata/annotations", &[&[names::PINNED]]), View::Text(&json!(pin.annotation()).to_string()));
+                patch.0.push(editor::add(&["metadata", "annotations", names::PINNED], json!(pin.annotation())));
             }
             None => {
-                patch.add(("/metadata/annotations", &[]), View::Text(&json!({(names::PINNED): pin.annotation()}).to_string()));
+                patch.0.push(editor::add(&["metadata", "annotations"], json!({(names::PINNED): pin.annotation()})));
             }
         }
     }
@@ -82,9 +77,9 @@ pub(super) fn judge(review: &Review<'_>, facts: &ClusterFacts) -> Verdict {
     };
     // Only the controller removes the labels.
     if names::is_controller(&review.user) {
-        return if old.managed_fields().next().is_some() { keeps_managers(review) } else { Verdict::untouched(Reason::NotOurs) };
+        return if old.managed_fields().is_empty() { Verdict::untouched(Reason::NotOurs) } else { keeps_managers(review) };
     }
-    let is_given_back = new.annotations().value_of(names::UNGUARDED).is_some();
+    let is_given_back = new.annotations_as_written().value_of(names::UNGUARDED).is_some();
     let rewrite = Rewrite::of(old, new).filter(|it| !is_given_back && (it.drops_serving || it.pins.is_some()));
     let Some(rewrite) = rewrite else { return Verdict::untouched(Reason::NotOurs) };
     let (namespace, name) = (review.namespace.as_ref(), review.name.as_ref());
@@ -99,7 +94,7 @@ pub(super) fn judge(review: &Review<'_>, facts: &ClusterFacts) -> Verdict {
     }
     let (mut patch, mut changes, mut warnings) = (Patch::default(), Vec::new(), Vec::new());
     if let Some(policy) = sheds {
-        patch.add(("/spec/selector", &[&[names::SERVING]]), View::Text("\"true\""));
+        patch.0.push(editor::add(&["spec", "selector", names::SERVING], json!("true")));
         changes.push("serving");
         warnings.push(format!(
             "the selector keeps {}, because policy {} names this Service in `traffic`: to remove it, remove the Service there",

@@ -1,25 +1,20 @@
 //! The user's part of a template. Comparing those of two templates shows whether the *user* changed anything.
 
+use crate::json::Lookup as _;
+use crate::json::NULL;
 use guardian_objects::names;
 use serde_json::Value;
 
 use super::editor::PatchBuilder;
 use super::record::{InjectionRecord, Scalar, ScalarPath};
 use super::template::{
-    CONTAINERS, container, has_none_of_ours, is_named, is_our_handler, is_our_init, is_our_probe, items, our_keys, own_part,
-    owns_volume,
+    CONTAINERS, container, is_named, is_our_handler, is_our_init, is_our_probe, items, our_keys, own_part, owns_volume,
 };
-use super::tree::{Tree, View};
 
 /// The user's part of a template: without everything that is the guardian's by name, and with the previous values of the fields
 /// that it wrote. A value that differs from what was written is the user's. Empty lists and maps are dropped, see [`drop_empties`].
-pub(super) fn strip<'a>(template: View<'a>, record: Option<&InjectionRecord<'a>>) -> Tree<'a> {
-    let mut editor = PatchBuilder::new("", template.to_tree());
-    if record.is_none() && has_none_of_ours(template) {
-        let (mut user, _) = editor.finish();
-        drop_empties(&mut user);
-        return user;
-    }
+pub(super) fn strip<'a>(template: &'a Value, record: Option<&InjectionRecord>) -> Value {
+    let mut editor = PatchBuilder::new(&[], template.clone());
     editor.drop_items(&["spec"], "initContainers", is_our_init);
     drop_volume(&mut editor);
     for map in ["labels", "annotations"] {
@@ -31,7 +26,7 @@ pub(super) fn strip<'a>(template: View<'a>, record: Option<&InjectionRecord<'a>>
     for (path, scalar) in record.iter().flat_map(|r| &r.scalars) {
         let renamed = record.and_then(|record| renamed(path, editor.document(), record));
         let path = renamed.as_ref().unwrap_or(path);
-        if path.find(editor.document()).unwrap_or(View::NULL) == scalar.wrote.view() {
+        if path.find(editor.document()).unwrap_or(NULL) == &scalar.wrote {
             path.write(&mut editor, Some(scalar.was.clone()));
         } else if is_merged && matches!(path, ScalarPath::StartupProbe(_)) {
             separate(path, scalar, &mut editor);
@@ -46,9 +41,9 @@ pub(super) fn strip<'a>(template: View<'a>, record: Option<&InjectionRecord<'a>>
 
 /// Takes apart a startup probe into which a merge has put fields of the user: times that are still the guardian's get their previous values. Without a
 /// handler of the user's own, all of it is the guardian's.
-fn separate<'a>(path: &ScalarPath, scalar: &Scalar<'a>, editor: &mut PatchBuilder<'a>) {
-    let Value::Object(mut probe) = path.find(editor.document()).map(View::value).unwrap_or_default() else { return };
-    let (was, wrote) = (scalar.was.view().value(), scalar.wrote.view().value());
+fn separate(path: &ScalarPath, scalar: &Scalar, editor: &mut PatchBuilder) {
+    let Value::Object(mut probe) = path.find(editor.document()).cloned().unwrap_or_default() else { return };
+    let (was, wrote) = (scalar.was.clone(), scalar.wrote.clone());
     let is_ours = |key: &str, value: &Value| wrote.get(key) == Some(value);
     if !probe.iter().any(|(key, value)| value.is_object() && !is_ours(key, value)) {
         return path.write(editor, Some(scalar.was.clone()));
@@ -64,12 +59,12 @@ fn separate<'a>(path: &ScalarPath, scalar: &Scalar<'a>, editor: &mut PatchBuilde
     if was.is_object() && probe.get("exec").is_some_and(|exec| is_ours("exec", exec)) {
         probe.remove("exec");
     }
-    path.write(editor, Some(Tree::from(&Value::Object(probe))));
+    path.write(editor, Some(Value::Object(probe)));
 }
 
 /// The path of a recorded handler or probe whose container was renamed, together with what the guardian had written into it: that of the only
 /// container that has such a value without a record.
-fn renamed(path: &ScalarPath, template: View<'_>, record: &InjectionRecord<'_>) -> Option<ScalarPath> {
+fn renamed(path: &ScalarPath, template: &Value, record: &InjectionRecord) -> Option<ScalarPath> {
     let (name, path_in): (_, fn(String) -> ScalarPath) = match path {
         ScalarPath::PreStop(name) => (name, ScalarPath::PreStop),
         ScalarPath::StartupProbe(name) => (name, ScalarPath::StartupProbe),
@@ -80,13 +75,13 @@ fn renamed(path: &ScalarPath, template: View<'_>, record: &InjectionRecord<'_>) 
         return None;
     }
     let ours = items(template, "containers").filter(|c| is_ours(*c));
-    let paths = ours.filter_map(|c| Some(path_in(c.get("name")?.as_str()?.into_owned())));
+    let paths = ours.filter_map(|c| Some(path_in(c.get("name")?.as_str()?.to_owned())));
     let mut unrecorded = paths.filter(|path| !record.scalars.contains_key(path));
     unrecorded.next().filter(|_| unrecorded.next().is_none())
 }
 
 /// Removes the volume and its mounts, if they are the guardian's.
-pub(super) fn drop_volume(editor: &mut PatchBuilder<'_>) {
+pub(super) fn drop_volume(editor: &mut PatchBuilder) {
     if !owns_volume(editor.document()) {
         return;
     }
@@ -99,13 +94,14 @@ pub(super) fn drop_volume(editor: &mut PatchBuilder<'_>) {
 }
 
 /// Drops empty values that stripping may leave behind, so that a template compares equal whether or not it was ever guarded.
-pub(super) fn drop_empties(template: &mut Tree<'_>) {
+pub(super) fn drop_empties(template: &mut Value) {
     let of_container = ["volumeMounts", "lifecycle", "startupProbe"];
-    let has_empty = |container: View<'_>| {
-        container.at(&["lifecycle", "preStop"]).is_some_and(View::is_empty) || has_empty(container, &of_container)
+    let needs_work = |container: &Value| {
+        container.get("lifecycle").is_some_and(|lifecycle| has_empty(lifecycle, &["preStop"]))
+            || has_empty(container, &of_container)
     };
     for list in CONTAINERS {
-        let found = items(template.view(), list).enumerate().filter(|(_, container)| has_empty(*container));
+        let found = items(template, list).enumerate().filter(|(_, container)| needs_work(container));
         let found: Vec<String> = found.map(|(at, _)| at.to_string()).collect();
         for at in found {
             drop_empty_members(template, &["spec", list, &at, "lifecycle"], &["preStop"]);
@@ -120,21 +116,21 @@ pub(super) fn drop_empties(template: &mut Tree<'_>) {
     drop_empty_members(template, &[], &["metadata"]);
 }
 
-fn has_empty(object: View<'_>, keys: &[&str]) -> bool {
-    keys.iter().any(|key| object.get(key).is_some_and(View::is_empty))
+fn has_empty(object: &Value, keys: &[&str]) -> bool {
+    keys.iter().any(|key| object.get(key).is_some_and(Value::is_empty))
 }
 
-fn drop_empty_members(template: &mut Tree<'_>, path: &[&str], keys: &[&str]) {
-    if template.view().at(path).is_some_and(|object| has_empty(object, keys))
-        && let Some(members) = template.at_mut(path).and_then(Tree::members_mut)
+fn drop_empty_members(template: &mut Value, path: &[&str], keys: &[&str]) {
+    if template.at(path).is_some_and(|object| has_empty(object, keys))
+        && let Some(members) = template.at_mut(path).and_then(Value::as_object_mut)
     {
-        members.retain(|(key, value)| !keys.contains(&key.as_ref()) || !value.view().is_empty());
+        members.retain(|key, value| !keys.contains(&key.as_str()) || !value.is_empty());
     }
 }
 
 /// Removes a guardian's preStop handler that the record does not contain. If a merge has combined it with another handler, that
 /// one stays.
-fn strip_pre_stops(editor: &mut PatchBuilder<'_>) {
+fn strip_pre_stops(editor: &mut PatchBuilder) {
     for at in 0..items(editor.document(), "containers").count() {
         if items(editor.document(), "containers").nth(at).is_some_and(is_our_handler) {
             editor.unset(&["spec", "containers", &at.to_string(), "lifecycle", "preStop"], "exec", 3);
@@ -143,13 +139,13 @@ fn strip_pre_stops(editor: &mut PatchBuilder<'_>) {
 }
 
 /// The same for the startup probe.
-fn strip_probes(editor: &mut PatchBuilder<'_>) {
+fn strip_probes(editor: &mut PatchBuilder) {
     for at in 0..items(editor.document(), "containers").count() {
         let Some(container) = items(editor.document(), "containers").nth(at).filter(|c| is_our_probe(*c)) else { continue };
-        let own = own_part(&container.get("startupProbe").map(View::value).unwrap_or_default());
+        let own = own_part(&container.get("startupProbe").cloned().unwrap_or_default());
         let (at, probe) = (at.to_string(), "startupProbe");
         match own.as_object() {
-            Some(fields) if !fields.is_empty() => editor.set(&["spec", "containers", &at], probe, Tree::from(&own)),
+            Some(fields) if !fields.is_empty() => editor.set(&["spec", "containers", &at], probe, own),
             _ => editor.unset(&["spec", "containers", &at], probe, 3),
         }
     }

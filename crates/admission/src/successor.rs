@@ -1,6 +1,6 @@
 //! Denies a new StatefulSet that would start empty beside the PVCs of its predecessor, or take the clients of one that still exists.
 
-use guardian_objects::{StatefulSet, names};
+use guardian_objects::names;
 use guardian_recognition::SetIdentity;
 
 use super::facts::ClusterFacts;
@@ -12,10 +12,10 @@ use crate::succession::{Predecessor, predecessors};
 #[must_use]
 pub fn identity(review: &Review<'_>) -> Option<SetIdentity> {
     if review.verb == Verb::Delete {
-        return Some(SetIdentity::of(&review.parsed::<StatefulSet>("oldObject").ok()??));
+        return Some(SetIdentity::of(review.old_set().ok()??));
     }
     // The API server has already set the time of its creation.
-    Some(SetIdentity::of(&review.parsed::<StatefulSet>("object").ok()??).unstored())
+    Some(SetIdentity::of(review.set().ok()??).unstored())
 }
 
 /// Decides whether a StatefulSet may be created. Without the facts, it may.
@@ -23,7 +23,7 @@ pub(super) fn judge(review: &Review<'_>, facts: &ClusterFacts) -> Verdict {
     let (allowed, namespace) = (Verdict::untouched(Reason::NothingToGuard), review.namespace.as_ref());
     let Some(around) = &facts.surroundings else { return Verdict { question: Some(Question::Surroundings), ..allowed } };
     let (Some(set), Ok(Some(object))) = (identity(review), review.set()) else { return Verdict::untouched(Reason::Unreadable) };
-    let known = object.known();
+    let known = crate::stateful_set::stored_object(object);
     if facts.choose(namespace, &set.name, &known.labels, &known.annotations).is_some_and(|(policy, _)| policy.cache) {
         return allowed;
     }

@@ -1,13 +1,12 @@
 //! Look-ups in a pod template, and what in it is the guardian's by name.
 
-use std::borrow::Cow;
+use crate::json::Lookup as _;
 use std::time::Duration;
 
 use guardian_objects::names;
+use guardian_objects::{Container, Mount};
 use guardian_policy::{READY_WITHIN, duration};
 use serde_json::{Value, json};
-
-use super::tree::{Tree, View};
 
 /// What the startup probe may take beyond its wait, to start and to end. The runner itself needs only milliseconds.
 const MARGIN_SECONDS: u64 = 10;
@@ -18,32 +17,26 @@ const THEN: &str = "--";
 pub(super) const CONTAINERS: [&str; 2] = ["initContainers", "containers"];
 
 /// A list in the pod's `spec`; empty if absent.
-pub(super) fn items<'a>(template: View<'a>, name: &str) -> impl Iterator<Item = View<'a>> + Clone + use<'a> {
-    template.get("spec").and_then(|spec| spec.get(name)).into_iter().flat_map(View::items)
+pub(super) fn items<'a>(template: &'a Value, name: &str) -> impl Iterator<Item = &'a Value> + Clone + use<'a> {
+    template.get("spec").and_then(|spec| spec.get(name)).into_iter().flat_map(Value::items)
 }
 
 /// A list in an object; empty if absent.
-pub(super) fn list<'a>(object: View<'a>, name: &str) -> impl Iterator<Item = View<'a>> + Clone + use<'a> {
-    object.get(name).into_iter().flat_map(View::items)
+pub(super) fn list<'a>(object: &'a Value, name: &str) -> impl Iterator<Item = &'a Value> + Clone + use<'a> {
+    object.get(name).into_iter().flat_map(Value::items)
 }
 
 /// Whether a list item has this name.
-pub(super) fn is_named(item: View<'_>, name: &str) -> bool {
-    item.get("name").and_then(View::as_str).is_some_and(|own| own == name)
+pub(super) fn is_named(item: &Value, name: &str) -> bool {
+    item.get("name").and_then(Value::as_str).is_some_and(|own| own == name)
 }
 
-pub(super) fn container<'a>(template: View<'a>, name: &str) -> Option<View<'a>> {
+pub(super) fn container<'a>(template: &'a Value, name: &str) -> Option<&'a Value> {
     items(template, "containers").find(|c| is_named(*c, name))
 }
 
-/// Whether it can be seen at once that nothing was written into a template: all of it contains the guardian's name. Another spelling of it in JSON needs
-/// an escape.
-pub(super) fn has_none_of_ours(template: View<'_>) -> bool {
-    template.as_text().is_some_and(|text| !text.contains("guardian") && !text.contains("\\u"))
-}
-
 /// Whether it contains any part that is the guardian's by its name.
-pub(super) fn has_ours(template: View<'_>) -> bool {
+pub(super) fn has_ours(template: &Value) -> bool {
     items(template, "initContainers").any(is_our_init)
         || owns_volume(template) && items(template, "volumes").any(|v| is_named(v, names::VOLUME))
         || ["labels", "annotations"].iter().any(|map| !our_keys(template, map).is_empty())
@@ -51,12 +44,11 @@ pub(super) fn has_ours(template: View<'_>) -> bool {
 
 /// Whether the volume named `guardian` and its mounts, as far as they exist, are the guardian's. A user's volume of this name is not
 /// an emptyDir or is mounted at another path.
-pub(super) fn owns_volume(template: View<'_>) -> bool {
+pub(super) fn owns_volume(template: &Value) -> bool {
     let mounts = CONTAINERS.iter().flat_map(|l| items(template, l)).flat_map(|c| list(c, "volumeMounts"));
     let mut mounts = mounts.filter(|m| is_named(*m, names::VOLUME));
     let mut volumes = items(template, "volumes").filter(|v| is_named(*v, names::VOLUME));
-    let is_ours = |path: Cow<'_, str>| path == names::MOUNT_PATH;
-    mounts.all(|m| m.get("mountPath").and_then(View::as_str).is_some_and(is_ours)) && volumes.all(|v| v.get("emptyDir").is_some())
+    mounts.all(|m| Mount::from_json_ref(m).path() == names::MOUNT_PATH) && volumes.all(|v| v.get("emptyDir").is_some())
 }
 
 /// The startup probe that is written in the place of the user's own, which is `null` if there is none.
@@ -111,29 +103,29 @@ pub(super) fn own_part(probe: &Value) -> Value {
 }
 
 /// Whether the container's startup probe runs the guardian's command, possibly next to another handler.
-pub(super) fn is_our_probe(container: View<'_>) -> bool {
-    let exec = container.at(&["startupProbe", "exec"]).map(View::value).unwrap_or_default();
-    let command = exec.get("command").and_then(Value::as_array).map(Vec::as_slice);
-    matches!(command, Some([runner, joined, ..]) if runner == names::RUNNER && joined == "joined")
+pub(super) fn is_our_probe(container: &Value) -> bool {
+    Container::from_json_ref(container)
+        .startup_probe()
+        .is_some_and(|probe| probe.command().starts_with(&[names::RUNNER, "joined"]))
 }
 
-/// The preStop handler that is written, as its member `exec`.
-pub(super) fn our_handler() -> Tree<'static> {
-    Tree::text([r#"{"command":[""#, names::RUNNER, r#"","stop"]}"#].concat())
+/// The preStop handler that is written.
+pub(super) fn our_handler() -> Value {
+    json!({"exec": {"command": [names::RUNNER, "stop"]}})
 }
 
 /// Whether the container's preStop runs the guardian's command, possibly next to another handler.
-pub(super) fn is_our_handler(container: View<'_>) -> bool {
-    container.at(&["lifecycle", "preStop", "exec"]).is_some_and(|exec| exec == our_handler().view())
+pub(super) fn is_our_handler(container: &Value) -> bool {
+    Container::from_json_ref(container).pre_stop().is_some_and(|handler| handler.command() == [names::RUNNER, "stop"])
 }
 
 /// Whether the init container is the guardian's, by its name.
-pub(super) fn is_our_init(container: View<'_>) -> bool {
+pub(super) fn is_our_init(container: &Value) -> bool {
     names::INIT_CONTAINERS.iter().any(|name| is_named(container, name))
 }
 
 /// Keys with the guardian's prefix in `metadata.labels` or `metadata.annotations` of the template.
-pub(super) fn our_keys(template: View<'_>, map: &str) -> Vec<String> {
-    let members = template.at(&["metadata", map]).into_iter().flat_map(View::members);
-    members.map(|(key, _)| key).filter(|key| key.starts_with(names::PREFIX)).map(Cow::into_owned).collect()
+pub(super) fn our_keys(template: &Value, map: &str) -> Vec<String> {
+    let keys = template.at(&["metadata", map]).and_then(Value::as_object).into_iter().flat_map(|members| members.keys());
+    keys.filter(|key| key.starts_with(names::PREFIX)).cloned().collect()
 }

@@ -14,7 +14,7 @@ use super::{schedules, volumes};
 /// Decides whether this ConfigMap may be stored.
 pub(super) fn policy(review: &Review<'_>, map: &ConfigMap, facts: &ClusterFacts) -> Verdict {
     // An unreadable old object counts as different from the new one.
-    let old = review.parsed::<ConfigMap>("oldObject").ok().flatten().filter(is_policy);
+    let old = review.old_config_map().ok().flatten().filter(is_policy);
     if !is_policy(map) {
         let Some(old) = old else { return Verdict::untouched(Reason::NotAPolicy) };
         return author_may_not(review, &old, facts).unwrap_or_else(|| ending(Reason::NotAPolicy, review, &old, facts));
@@ -39,7 +39,7 @@ pub(super) fn policy(review: &Review<'_>, map: &ConfigMap, facts: &ClusterFacts)
 
 /// Allows the deletion of a policy, and says if its databases need it.
 pub(super) fn deletion(review: &Review<'_>, facts: &ClusterFacts) -> Verdict {
-    match review.parsed::<ConfigMap>("oldObject") {
+    match review.old_config_map() {
         Ok(Some(map)) if is_policy(&map) => ending(Reason::PolicyDeleted, review, &map, facts),
         Ok(_) => Verdict::untouched(Reason::NotAPolicy),
         Err(_) => Verdict::untouched(Reason::Unreadable),

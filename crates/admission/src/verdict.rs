@@ -3,11 +3,10 @@
 use base64_simd::STANDARD;
 use guardian_policy::Approval;
 use jiff::SignedDuration;
+use json_patch::Patch;
 use serde::Serialize;
 
 use super::edit::Edits;
-use super::patch::Patch;
-use super::tree::push_string;
 
 /// Longest warning, in bytes. The API server truncates each warning to 256 bytes if all warnings of a response exceed 4 KiB, and
 /// `kubectl` prints each on one line: this length is always shown in full, and still readable.
@@ -301,35 +300,46 @@ impl Verdict {
     /// The `AdmissionReview` that answers the request `uid`.
     #[must_use]
     pub fn to_response(&self, uid: &str) -> Vec<u8> {
-        let patch = self.patch.json();
-        let mut answer = String::with_capacity(512 + patch.len() / 3 * 4);
-        answer.push_str(r#"{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","response":{"uid":"#);
-        push_string(uid, &mut answer);
-        answer.push_str(r#","allowed":"#);
-        answer.push_str(if matches!(self.decision, Decision::Denied { .. }) { "false" } else { "true" });
-        if !self.patch.is_empty() {
-            // Written by hand: it is most of the response, and base64 needs no escapes.
-            answer.push_str(r#","patchType":"JSONPatch","patch":""#);
-            STANDARD.encode_append(patch, &mut answer);
-            answer.push('"');
-        }
-        if let Decision::Denied { code, message } = &self.decision {
-            let causes = [Cause { reason: "DisruptionBudget", message }];
-            let details = (*code == 429).then_some(Details { retry_after_seconds: RETRY_AFTER, causes });
-            push_json("status", &Status { code: *code, message, reason: status_reason(*code), details }, &mut answer);
-        }
-        if !self.warnings.is_empty() {
-            push_json("warnings", &self.warnings, &mut answer);
-        }
-        answer.push_str("}}");
-        answer.into_bytes()
+        let status = match &self.decision {
+            Decision::Denied { code, message } => {
+                let causes = [Cause { reason: "DisruptionBudget", message }];
+                let details = (*code == 429).then_some(Details { retry_after_seconds: RETRY_AFTER, causes });
+                Some(Status { code: *code, message, reason: status_reason(*code), details })
+            }
+            _ => None,
+        };
+        let encoded = || STANDARD.encode_to_string(serde_json::to_vec(&self.patch).unwrap_or_default());
+        let patch = (!self.patch.is_empty()).then(|| EncodedPatch { patch_type: "JSONPatch", patch: encoded() });
+        let response = Response { uid, allowed: status.is_none(), patch, status, warnings: &self.warnings };
+        serde_json::to_vec(&Answer { api_version: "admission.k8s.io/v1", kind: "AdmissionReview", response }).unwrap_or_default()
     }
 }
 
-/// Appends a member that is not the first one.
-fn push_json(name: &str, value: &impl Serialize, out: &mut String) {
-    let json = serde_json::to_string(value).unwrap_or_default(); // cannot fail: only strings and numbers are serialised
-    out.extend([",\"", name, "\":", &json]);
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Answer<'a> {
+    api_version: &'static str,
+    kind: &'static str,
+    response: Response<'a>,
+}
+
+#[derive(Serialize)]
+struct Response<'a> {
+    uid: &'a str,
+    allowed: bool,
+    #[serde(flatten)]
+    patch: Option<EncodedPatch>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    status: Option<Status<'a>>,
+    #[serde(skip_serializing_if = "<[String]>::is_empty")]
+    warnings: &'a [String],
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct EncodedPatch {
+    patch_type: &'static str,
+    patch: String,
 }
 
 /// Truncates a text to this many bytes and marks that with an ellipsis.
@@ -375,8 +385,8 @@ struct Cause<'a> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::tree::View;
     use super::*;
+    use crate::editor;
 
     #[test]
     fn a_text_is_cut_only_if_it_is_too_long() {
@@ -394,7 +404,7 @@ mod tests {
         assert_eq!(answer(&allowed), format!("{start}true}}}}"));
 
         let mut patched = allowed.warn("one\n".to_owned()).warn("two".to_owned());
-        patched.patch.add(("/spec", &[]), View::Text("1"));
+        patched.patch.0.push(editor::add(&["spec"], serde_json::json!(1)));
         let patch = STANDARD.encode_to_string(r#"[{"op":"add","path":"/spec","value":1}]"#);
         let warnings = r#""warnings":["one\n","two"]"#;
         assert_eq!(answer(&patched), format!(r#"{start}true,"patchType":"JSONPatch","patch":"{patch}",{warnings}}}}}"#));

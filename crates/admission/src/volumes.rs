@@ -1,5 +1,8 @@
 //! The sizes of volumes: a new PVC gets the present size, and users are warned of an edit that cannot be undone.
 
+use json_patch::Patch;
+use serde_json::Value;
+use serde_json::json;
 use std::collections::BTreeMap;
 
 use guardian_objects::names;
@@ -8,14 +11,12 @@ use guardian_policy::Policy;
 use jiff::Timestamp;
 
 use super::facts::ClusterFacts;
-use super::json::Json;
-use super::patch::Patch;
 use super::review::Review;
-use super::tree::View;
 use super::verdict::{Question, Reason, Verdict};
+use crate::editor;
 
 /// The storage request of a PVC, in bytes.
-fn request(claim: Json<'_>) -> Option<u64> {
+fn request(claim: &Value) -> Option<u64> {
     parse_bytes(&claim.get("spec")?.get("resources")?.get("requests")?.get("storage")?.as_str()?)
 }
 
@@ -30,7 +31,9 @@ pub(super) fn size_new_claim(review: &Review<'_>, facts: &ClusterFacts) -> Verdi
     if !policies.any(|policy| !policy.volumes.is_empty() || has_expanding_rule(policy)) {
         return Verdict::untouched(Reason::NothingToGuard);
     }
-    let Some(requested) = review.request("object").and_then(request) else { return Verdict::untouched(Reason::Unreadable) };
+    let Some(requested) = review.object().ok().flatten().and_then(|claim| request(claim.as_json())) else {
+        return Verdict::untouched(Reason::Unreadable);
+    };
     let Some((volume, set_name)) = &facts.claimant else {
         return Verdict { question: Some(Question::Claimant), ..Verdict::untouched(Reason::UnknownSet) };
     };
@@ -51,7 +54,7 @@ pub(super) fn size_new_claim(review: &Review<'_>, facts: &ClusterFacts) -> Verdi
     let verdict = match wanted.filter(|wanted| *wanted > requested) {
         Some(wanted) => {
             let mut patch = Patch::default();
-            patch.replace(("/spec/resources/requests/storage", &[]), View::Text(&format!("\"{}\"", size(wanted))));
+            patch.0.push(editor::replace(&["spec", "resources", "requests", "storage"], json!(size(wanted))));
             Verdict::patched(Reason::VolumeSized, patch, vec!["size"])
         }
         None => Verdict::untouched(Reason::NothingToGuard),

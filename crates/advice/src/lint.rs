@@ -23,12 +23,12 @@ mod template;
 mod tests;
 mod variables;
 
-use guardian_recognition::rules::{Finding, Objects};
+use guardian_recognition::rules::{Breach, Objects};
 use guardian_recognition::rules::{availability, engine, failover, fit, ordering};
 
 /// All findings of all rules about these objects, in the order of the objects.
 #[must_use]
-pub fn check(objects: &Objects<'_>) -> Vec<Finding> {
+pub fn check(objects: &Objects<'_>) -> Vec<Breach> {
     let mut findings = policies::check(objects);
     for guarded in objects.guarded() {
         if let Some(finding) = readable::check(&guarded).or_else(|| fit::check(&guarded)) {

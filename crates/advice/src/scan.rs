@@ -30,7 +30,8 @@ pub use answers::{Answer, Questions};
 use backups::Backups;
 use guardian_objects::{Object, StatefulSet};
 use guardian_policy::Logic;
-use guardian_policy::finding::{DATA_NOT_ON_VOLUME, NOT_PERSISTENT, Severity};
+use guardian_policy::finding::Severity;
+use guardian_recognition::rules::rule;
 use guardian_recognition::{Neighbours, Unknown, support};
 pub use inventory::{Inventory, Kind, full_name};
 use jiff::civil::Date;
@@ -189,7 +190,7 @@ fn recognise<'a>(
 
 fn examine(subject: &Subject<'_>, storage: &Storage<'_>, backups: BTreeSet<String>, cache: bool, today: Date) -> Database {
     let mut risks = data::losses(subject, storage);
-    let restart_empties = risks.iter().any(|risk| [DATA_NOT_ON_VOLUME, NOT_PERSISTENT].contains(&risk.rule));
+    let restart_empties = risks.iter().any(|risk| [rule::DATA_NOT_ON_VOLUME, rule::NOT_PERSISTENT].contains(&risk.rule));
     // Nobody backs up a cache that each restart empties.
     let needs_backup = !(cache && restart_empties);
     if needs_backup && backups.is_empty() {

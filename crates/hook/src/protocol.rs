@@ -13,6 +13,7 @@ mod stream;
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::{String, ToString};
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use base64::Engine;
@@ -167,8 +168,8 @@ pub enum Program {
     Script {
         /// Its key in the ConfigMap.
         name: String,
-        /// Its text; the first line is `#!interpreter`.
-        text: String,
+        /// Its text; the first line is `#!interpreter`. Many policies have the same one.
+        text: Arc<str>,
     },
 }
 

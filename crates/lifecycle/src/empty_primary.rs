@@ -59,7 +59,7 @@ impl EmptyPrimary {
             let of = if *set == observed.set.name { String::new() } else { format!(" --of {namespace}/{set}") };
             format!(
                 "To keep that data, run `guardian backup create -n {namespace} {set} --pod {replica}`, and then `guardian restore dump \
-                 {target}{of} --backup ID --set-aside --accept-loss`. Both need a restic repository, which may be a local folder. To give up the \
+                 {target}{of} --backup ID --set-aside --accept-data-loss`. Both need a restic repository, which may be a local folder. To give up the \
                  data, run `guardian data accept {target}`"
             )
         } else {

@@ -55,6 +55,8 @@ models! {
     /// An entry of `managedFields`.
     ManagedFields like meta::ManagedFieldsEntry {
         manager: &str = "/manager";
+        operation: &str = "/operation";
+        time: Option<Timestamp> = "/time";
         subresource: &str = "/subresource";
     }
 }

@@ -1,4 +1,4 @@
-//! What `lint`, `scan` and `check` find, and the lines in which the scripts of a policy report their findings.
+//! How serious a finding or a problem is, and the lines in which the scripts of a policy report their findings.
 
 /// The line is about what the hooks could do or see, and is no risk of the database.
 pub const NOT_CHECKED: &str = "not-checked";
@@ -25,7 +25,7 @@ pub const PASSWORD_REJECTED: &str = "password-rejected";
 /// The C library sorts text differently than when the indexes were built.
 pub const COLLATION_CHANGED: &str = "collation-changed";
 
-/// How serious a finding is. The worst is the first. Each command has its own words for these.
+/// How serious a finding or a problem is. The worst is the first. Each command has its own words for these.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Severity {
     /// Something is certainly wrong, or the database can be lost.
@@ -48,38 +48,6 @@ impl Severity {
             Self::Note => "note",
             Self::Ok => "ok",
         }
-    }
-}
-
-/// What `lint`, `scan` or `check` has found. Each command prints it with its own keys.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Finding<Rule = &'static str, Subject = String> {
-    /// The rule or the check, whose name never changes.
-    pub rule: Rule,
-    /// How serious it is.
-    pub severity: Severity,
-    /// What it is about.
-    pub subject: Subject,
-    /// What was found, with names and numbers.
-    pub message: String,
-    /// What to do about it. It is empty if nothing is wrong, or if the message says it.
-    pub remedy: String,
-}
-
-impl Finding {
-    /// Something is right.
-    pub fn ok(rule: &'static str, subject: impl Into<String>, message: impl Into<String>) -> Self {
-        Self { severity: Severity::Ok, ..Self::error(rule, subject, message, "") }
-    }
-
-    /// Something is wrong.
-    pub fn error(rule: &'static str, subject: impl Into<String>, message: impl Into<String>, remedy: impl Into<String>) -> Self {
-        Self { rule, severity: Severity::Error, subject: subject.into(), message: message.into(), remedy: remedy.into() }
-    }
-
-    /// Something could not be checked.
-    pub fn note(rule: &'static str, subject: impl Into<String>, message: impl Into<String>, remedy: impl Into<String>) -> Self {
-        Self { severity: Severity::Note, ..Self::error(rule, subject, message, remedy) }
     }
 }
 

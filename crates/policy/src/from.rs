@@ -1,22 +1,22 @@
 //! Writes out a policy that says `from`. Its errors are those of the text that is written out, at the places of the user's text.
 
+mod document;
 mod merge;
 mod replaced;
 mod resolved;
 mod settings;
 #[cfg(test)]
 mod tests;
-mod tree;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::tree::{Content, Node};
+use document::Place;
 use guardian_objects::names::{POLICY_KEY, PRIORITY_CLASS};
 use guardian_policy_text::shared::{self, SharedFunctions};
 pub(super) use merge::take_part;
 use merge::{drop_rules_without_parts, leave_out, merge, script_uses, take};
 pub(super) use resolved::Resolved;
-pub(super) use tree::Node;
-use tree::{Content, Place};
 
 use super::limits::MAX_POLICY_BYTES;
 use super::numbered::Text;

@@ -10,6 +10,7 @@
 //! | `limits`, `problem` | limits and defaults, and everything that can be wrong, with the messages |
 //! | `yaml`, `schema`, `written`, `parse` | text to typed document, the types of that document with their JSON Schema, document to [`Policy`] |
 //! | `engine`, `from`, `origin` | the policies that come with the guardian, how one that names them is written out, and what a policy has of them |
+//! | `tree` | a YAML document with the position of each value, also for the commands that read manifests |
 //! | `present` | what a policy takes from the present text of its engine |
 //! | `resolve` | from the user's ConfigMap to a [`Policy`] and its digest |
 //! | `condensed` | a policy as a text to read |
@@ -19,7 +20,6 @@
 //! | `programs`, `template_revision` | all programs of a policy, and a digest of what it writes into pod templates |
 //! | `reason`, `finding` | the words that scripts and alerts match on, and the lines in which scripts report findings |
 //! | `role`, `probe`, `window` | what the output of a command means, and when an update may begin |
-//! | `image_programs` | whether an image has the programs that a policy's scripts call |
 
 mod approval;
 mod condensed;
@@ -29,7 +29,6 @@ pub mod finding;
 mod from;
 mod hook;
 mod hooks;
-pub mod image_programs;
 mod in_force;
 mod limits;
 mod numbered;
@@ -52,6 +51,7 @@ pub mod tasks;
 mod template_revision;
 #[cfg(test)]
 mod tests;
+pub mod tree;
 pub mod window;
 mod written;
 mod yaml;

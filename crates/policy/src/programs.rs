@@ -46,7 +46,7 @@ impl Policy {
         let drill = self.drill.iter().flat_map(|drill| drill.commands()).map(|(_, probe)| &probe.program);
         let programs = self.programs().into_iter().map(|(_, program)| program).chain(drill);
         let scripts = programs.filter_map(|program| match program {
-            Program::Script { name, text } => Some((name.as_str(), text.as_str())),
+            Program::Script { name, text } => Some((name.as_str(), &**text)),
             Program::Command(_) => None,
         });
         scripts.collect()

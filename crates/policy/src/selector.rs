@@ -18,9 +18,9 @@ impl Labels for BTreeMap<String, String> {
     }
 }
 
-impl<T: Labels> Labels for Option<T> {
+impl Labels for Option<&Value> {
     fn value_of(&self, key: &str) -> Option<Cow<'_, str>> {
-        self.as_ref()?.value_of(key)
+        (*self)?.get(key)?.as_str().map(Cow::Borrowed)
     }
 }
 

@@ -385,7 +385,7 @@ fn what_the_controller_can_start_is_found_by_its_name() {
 #[test]
 fn a_start_or_a_stop_waits_for_the_controller_only_if_its_hook_uses_what_the_controller_knows() {
     let command = |argument: &str| Program::Command(["sh", "-c", argument].map(str::to_owned).to_vec());
-    let script = |text: &str| Program::Script { name: "stop.sh".to_owned(), text: text.to_owned() };
+    let script = |text: &str| Program::Script { name: "stop.sh".to_owned(), text: text.into() };
     for (program, asks) in [
         (command("echo $GUARDIAN_REASON"), true),
         (command("echo $GUARDIAN_POD"), false),

@@ -22,6 +22,7 @@
 //! | `stored_data` | where the data is, and which versions can open it |
 //! | `set_identity` | whose database a StatefulSet is, and on which PVCs |
 //! | `shell` | images that lack a shell or other programs |
+//! | `image_programs` | whether an image has the programs that a policy's scripts call |
 //! | `hardened` | the publishers of hardened images, and the profiles of their images |
 //! | `support` | what the name and tag of an image tell: the release, its end of life, and its data folder |
 //! | `persistence`, `pre_stop` | whether data outlives its pod, and whether a handler may stop the server |
@@ -36,6 +37,7 @@ mod durability;
 mod fit;
 mod group;
 mod hardened;
+pub mod image_programs;
 mod kafka;
 mod launch;
 mod majority;

@@ -128,6 +128,18 @@ pub fn outage(pods: &[Pod]) -> Option<String> {
     pods.iter().filter(|pod| pod.restarts).find_map(of_pod)
 }
 
+/// What a restart may lose if nobody runs the policy's command `stop`, in sentences.
+#[must_use]
+pub fn loss_without_stop_command(pods: &[Pod]) -> Option<String> {
+    let gets_no_signal = |pod: &&Pod| pod.inspect.lines().filter_map(parse_line).any(|line| line.rule == Some(NO_STOP_SIGNAL));
+    let has_no_handler = |pod: &&Pod| pod.spec.containers().iter().all(|container| container.pre_stop().is_none());
+    let killed = pods.iter().filter(|pod| pod.restarts).filter(has_no_handler).find(gets_no_signal)?;
+    Some(format!(
+        "a restart may lose data, because no stop signal reaches the server of {}. `guardian unguard` stops it in order.",
+        killed.name
+    ))
+}
+
 /// The official image of etcd has no shell, so only its manifest shows its peer URL.
 fn advertises_own_address(container: &Container) -> bool {
     let words = container.command_and_args();

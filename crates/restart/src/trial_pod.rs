@@ -23,14 +23,39 @@ const KEPT: [&str; 6] =
 /// A single `ErrImagePull` may pass.
 const NOT_PULLED: [&str; 3] = ["ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName"];
 
+/// The resources of the containers of a trial's pod.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Size {
+    /// They take next to nothing of a ResourceQuota.
+    Small,
+    /// They are what the defaults of a LimitRange make of no resources.
+    Unstated,
+    /// They are those in the template, which a LimitRange has accepted before.
+    Original,
+}
+
+impl Size {
+    /// The sizes in the order in which they are tried.
+    pub const ALL: [Self; 3] = [Self::Small, Self::Unstated, Self::Original];
+
+    fn of(self, container: &Container) -> Container {
+        let mut sized = container.clone();
+        let small = json!({"requests": {"cpu": "1m", "memory": "16Mi"}, "limits": {"cpu": "100m", "memory": "32Mi"}});
+        match self {
+            Self::Small => sized.resources_mut().set(small),
+            Self::Unstated => sized.merge(&json!({"resources": null})),
+            Self::Original => {}
+        }
+        sized
+    }
+}
+
 /// The pod for one node. `guarded` is the StatefulSet as the webhook would store it.
-///
-/// With `is_small`, its containers take next to nothing of a quota. Otherwise, they have the resources that a LimitRange has accepted.
 #[must_use]
-pub fn manifest(guarded: &StatefulSet, node: &str, is_small: bool) -> Option<Object> {
+pub fn manifest(guarded: &StatefulSet, node: &str, size: Size) -> Option<Object> {
     let template = guarded.pod_spec();
     let adapted = |container: &Container| {
-        let mut adapted = if is_small { small(container) } else { container.clone() };
+        let mut adapted = size.of(container);
         // The runtime reports a program for another architecture only in the log.
         adapted.merge(&json!({"terminationMessagePolicy": "FallbackToLogsOnError"}));
         // The runner installs itself only in a pod that has an ordinal.
@@ -51,13 +76,7 @@ pub fn manifest(guarded: &StatefulSet, node: &str, is_small: bool) -> Option<Obj
 #[must_use]
 pub fn stand_in(set: &StatefulSet) -> Option<Object> {
     let container: Container = with_only(set.pod_spec().containers().first()?, &["name", "image", "securityContext"]);
-    Some(pod(set, &json!({"containers": [small(&container)]})))
-}
-
-fn small(container: &Container) -> Container {
-    let mut small = container.clone();
-    small.resources_mut().set(json!({"requests": {"cpu": "1m", "memory": "16Mi"}, "limits": {"cpu": "100m", "memory": "32Mi"}}));
-    small
+    Some(pod(set, &json!({"containers": [Size::Small.of(&container)]})))
 }
 
 /// A pod with the credentials of a database, and with these further fields.
@@ -195,7 +214,7 @@ mod tests {
         });
         let template = json!({"metadata": {"labels": {"app": "db"}}, "spec": spec});
         let set = StatefulSet::from_json(json!({"metadata": {"name": "db"}, "spec": {"template": template}}));
-        let pod: Pod = manifest(&set, "one", true).unwrap().into_kind().unwrap();
+        let pod: Pod = manifest(&set, "one", Size::Small).unwrap().into_kind().unwrap();
         let spec = pod.spec();
         assert_eq!(Vec::from_iter(spec.all_containers().map(Container::name)), [names::INIT, RUNNER]);
         assert_eq!(Vec::from_iter(spec.pull_secret_names()), ["registry"]);

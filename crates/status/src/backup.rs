@@ -4,12 +4,13 @@ use guardian_backup::damage;
 use guardian_ledger::backup_steps::{BACKUP, LOG, PROOF, REPLAY};
 use guardian_ledger::loading::without_replacing;
 use guardian_ledger::{TaskRun, Verdict, Window};
+use guardian_policy::finding::Severity;
 use jiff::Timestamp;
 
 use super::namespace::time;
 use super::set::SetSummary;
 use super::task::{Run, Task};
-use crate::problem::{Kind, Problem, Severity};
+use crate::problem::{Kind, Problem};
 
 impl SetSummary {
     /// The backup and its proof, if they have run or have a schedule.
@@ -43,7 +44,7 @@ impl SetSummary {
         self.backup_steps().filter_map(move |(step, run)| {
             let since = run.overdue().filter(|at| *at < stopped.unwrap_or(now))?;
             let facts = format!("the {step} is overdue since {}", time(since));
-            let severity = if [BACKUP, LOG].contains(&step.as_str()) { Severity::Critical } else { Severity::Warning };
+            let severity = if [BACKUP, LOG].contains(&step.as_str()) { Severity::Error } else { Severity::Warning };
             if run.slept.is_none() {
                 return Some(Problem { severity, ..Problem::new(Kind::BackupOverdue, facts).of_part(step) });
             }

@@ -4,7 +4,7 @@
 //! | module | what |
 //! |---|---|
 //! | `one`, `entry` | a problem, and a cause with its consequences |
-//! | `severity` | how urgent a problem is |
+//! | `patience` | how long a problem has to last before it needs a person |
 //! | `kind` | the kinds of problems, with their names, severities and effects |
 //! | `holds`, `rules` | the words for the guardian's holds, and for the findings of the built-in policies |
 //! | `causes` | which problem explains which other one |
@@ -14,11 +14,11 @@ mod entry;
 mod holds;
 mod kind;
 mod one;
+mod patience;
 mod rules;
-mod severity;
 
 pub(crate) use causes::link;
 pub use entry::Entry;
 pub use kind::Kind;
 pub use one::{Problem, State, Subject};
-pub use severity::{AFTER_REPAIR, AFTER_RESTART, AFTER_WAIT, Severity};
+pub use patience::{AFTER_REPAIR, AFTER_RESTART, AFTER_WAIT};

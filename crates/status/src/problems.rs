@@ -8,13 +8,14 @@ use guardian_admission::guard_status::State;
 use guardian_backup::postgres::placeholder::Restoring;
 use guardian_ledger::names::FAILOVER;
 use guardian_ledger::{Record, Reported, Verdict};
+use guardian_policy::finding::Severity;
 use guardian_policy::reason::WaitReason;
 use jiff::{SignedDuration, Timestamp};
 
 use super::namespace::time;
 use super::operation::Operation;
 use super::set::{Allowance, SetSummary};
-use crate::problem::{self, Kind, Problem, Severity};
+use crate::problem::{self, Kind, Problem};
 
 /// An action of the guardian is named with a problem for this long.
 const RECENT: SignedDuration = SignedDuration::from_mins(30);
@@ -53,7 +54,7 @@ impl SetSummary {
                 .filter(|problem| problem.kind.is_measurement())
                 .for_each(|problem| problem.state = problem::State::NotObserved);
         }
-        all.sort_by_key(|problem| std::cmp::Reverse(problem.severity));
+        all.sort_by_key(|problem| problem.severity);
         problem::link(&mut all, &self.replicas());
         all
     }
@@ -90,7 +91,7 @@ impl SetSummary {
         if self.pods.iter().any(|pod| pod.ready) {
             return problem;
         }
-        Problem { severity: Severity::Critical, impact: Some("No pod is ready, so the application cannot connect."), ..problem }
+        Problem { severity: Severity::Error, impact: Some("No pod is ready, so the application cannot connect."), ..problem }
     }
 
     /// The pods beside the primary, if one is known.

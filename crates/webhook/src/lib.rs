@@ -35,14 +35,19 @@ use prometheus::{HistogramVec, IntCounterVec, Registry};
 use store::{POLICY_REVIEW_LIMIT, REQUIRED_REVIEW_LIMIT, REVIEW_LIMIT, Store};
 use tokio::net::TcpListener;
 use tokio::sync::Mutex;
+use tokio::sync::Semaphore;
 use tokio::time;
 use tokio_util::sync::CancellationToken;
 
 use crate::server::{Answer, Handler, is_abandoned};
 
-/// Larger reviews are handled one at a time, because the parsed tree of a template and its copy can take up to 48 MiB each: 120 MiB with 16 bytes for each
-/// value of the JSON. Three other threads take 5 MiB each, and the server 56 MiB, so 191 MiB of the 256 MiB of the pod. The rest is for policies.
-const LARGE: usize = 64 << 10;
+/// The memory for the parsed objects of all reviews, in KiB. It suffices for the largest update, and for 400 usual ones.
+const TREES_KIB: usize = (2 * guardian_admission::MAX_TREE + (8 << 20)) >> 10;
+
+/// Reviews whose objects take more memory are judged one at a time, because that makes up to four copies of a template: 80 MiB. With
+/// 48 MiB of parsed objects, 4 MiB for each of three other threads and 56 MiB for the server, that is 196 MiB of the pod's 256 MiB. The rest
+/// is for policies.
+const LARGE: usize = 1 << 20;
 
 /// The time between the limit of a review and the timeout of the API server.
 const MARGIN: Duration = Duration::from_millis(500);
@@ -54,6 +59,8 @@ pub struct Webhook {
     settings: Settings,
     /// Held while a [`LARGE`] review is handled.
     large: Mutex<()>,
+    /// One permit for each KiB of parsed objects.
+    trees: Semaphore,
     denials: Denials,
     audit: Audit,
     clock: Box<dyn Fn() -> Timestamp + Send + Sync>,
@@ -67,7 +74,7 @@ struct Call<'r> {
     /// Whether the API server refuses the request without this answer. It sends the same request to an ordinary webhook, too.
     is_required: bool,
     review: &'r Review<'r>,
-    /// Whether it is larger than [`LARGE`].
+    /// Whether its objects take more than [`LARGE`].
     large: bool,
     now: Timestamp,
     /// When the API server's answers have to be there.
@@ -98,7 +105,18 @@ impl Webhook {
         let help = "Time from a review's last byte to its decision";
         let seconds = histograms(registry, ("guardian_admission_seconds", "decision"), help, buckets)?;
         let (large, denials) = (Mutex::new(()), Denials::default());
-        Ok(Self { paths, store, settings, large, denials, audit, clock: Box::new(clock), requests, seconds })
+        Ok(Self {
+            paths,
+            store,
+            settings,
+            large,
+            trees: Semaphore::new(TREES_KIB),
+            denials,
+            audit,
+            clock: Box::new(clock),
+            requests,
+            seconds,
+        })
     }
 
     /// Answers reviews until `shutdown`, as [`server::serve`] describes. The box has this crate compile the server, with its own level
@@ -237,11 +255,12 @@ impl Handler for Webhook {
             kind: called.kind,
             is_required: called.is_required,
             review: &review,
-            large: body.len() > LARGE,
+            large: review.tree_size() > LARGE,
             now: (self.clock)(),
             deadline: time::Instant::now() + limit,
         };
         let mut pending = Pending { webhook: self, call: &call, started, is_answered: false };
+        let _memory = self.trees.acquire_many(u32::try_from(review.tree_size() >> 10).unwrap_or(u32::MAX)).await;
         let verdict = self.decide(&call).await;
         // The API server has gone on without this verdict, so nothing may be stored for it.
         let verdict = if is_abandoned() { verdict } else { self.denials.or_last(&review, self.keep(&call, verdict).await) };

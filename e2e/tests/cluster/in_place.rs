@@ -111,7 +111,7 @@ async fn each_kind_of_restore_works_with_a_read_only_root_and_leaves_the_templat
             }
             let moment = sql(ns, FIRST, r#"select to_char(now() at time zone 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"')"#).await?;
             let to_moment = format!("time --to-time {} --replace", moment.trim());
-            for restore in [&to_moment, "dump --backup latest --replace", "dump --backup latest --set-aside --accept-loss"] {
+            for restore in [&to_moment, "dump --backup latest --replace", "dump --backup latest --set-aside --accept-data-loss"] {
                 sql(ns, FIRST, "delete from orders where id > 10").await?;
                 guardian(&format!("restore {restore} --yes")).await?;
                 assert_eq!(sql(ns, FIRST, DIGEST).await?, digest, "{restore}");

@@ -24,5 +24,5 @@ advise_rescue() {
   own_set=${GUARDIAN_POD%-*}
   case $(field Source_Host) in "$own_set"-[0-9]*) primary_set=$own_set;; *) primary_set=PRIMARY_STATEFULSET;; esac
   echo "To keep them, run \`guardian backup create -n $GUARDIAN_NAMESPACE $own_set --pod $GUARDIAN_POD\`, and then \`guardian restore dump" \
-    "-n $GUARDIAN_NAMESPACE $primary_set --of $GUARDIAN_NAMESPACE/$own_set --backup ID --set-aside --accept-loss\`."
+    "-n $GUARDIAN_NAMESPACE $primary_set --of $GUARDIAN_NAMESPACE/$own_set --backup ID --set-aside --accept-data-loss\`."
 }

@@ -98,7 +98,7 @@ fn show_restart(member: &Member) {
         let took = member.last_starts.get(primary).map(|took| format!(" Its last start took {} s.", took.as_secs()));
         anstream::println!("    Writes pause while the primary {primary} restarts{or_elected}.{}", took.unwrap_or_default());
     }
-    if let Some(pause) = member.checks.iter().find(|check| check.name == NEEDS_REPLICA) {
+    if let Some(pause) = member.checks.iter().find(|check| check.rule.name == NEEDS_REPLICA) {
         anstream::println!("    {}", pause.message);
     }
 }

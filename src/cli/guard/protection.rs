@@ -45,7 +45,7 @@ pub(super) fn show_template(member: &Member, when: &str) {
 
 /// Only the task `preflight` knows whether a reserve fits.
 fn show_reserve(member: &Member) {
-    let answers = member.checks.iter().filter(|check| check.name == RESERVE);
+    let answers = member.checks.iter().filter(|check| check.rule.name == RESERVE);
     for answer in answers {
         anstream::println!("    {}", answer.message);
     }

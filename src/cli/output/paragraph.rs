@@ -1,26 +1,16 @@
 //! Paragraphs that fit a terminal.
 
 use crate::plumbing::messages::printable;
+use textwrap::{Options, WordSplitter};
 
 /// The width of text for people.
 pub(super) const WIDTH: usize = 120;
 
 /// The lines of a text that begins in this column. All but the first are indented to it. A word that is too long is not broken.
 pub(in crate::cli) fn wrapped(text: &str, column: usize) -> String {
-    let (mut lines, mut used) = (String::new(), 0);
-    for word in printable(text).split_whitespace() {
-        let length = word.chars().count();
-        if used > 0 && column + used + 1 + length > WIDTH {
-            lines.extend(["\n", &" ".repeat(column)]);
-            used = 0;
-        } else if used > 0 {
-            lines.push(' ');
-            used += 1;
-        }
-        lines.push_str(word);
-        used += length;
-    }
-    lines
+    let words = Vec::from_iter(printable(text).split_whitespace().map(str::to_owned)).join(" ");
+    let options = Options::new(WIDTH.saturating_sub(column)).break_words(false).word_splitter(WordSplitter::NoHyphenation);
+    textwrap::wrap(&words, options).join(&format!("\n{}", " ".repeat(column)))
 }
 
 /// Like [`wrapped`], but each command in backquotes gets a line of its own, and is never broken, so that it can be copied.

@@ -1,6 +1,5 @@
 //! The start page: a table of all StatefulSets.
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use guardian_ledger::Episode;
@@ -55,7 +54,7 @@ pub(super) fn summary(view: &View, base: &str) -> Html {
 fn problems(troubled: &[(&SetSummary, Vec<Problem>)], all: bool, base: &str) -> Html {
     let mut entries = Vec::new();
     troubled.iter().for_each(|(set, problems)| entries.extend(Entry::all(problems).into_iter().map(|entry| (*set, entry))));
-    entries.sort_by_key(|(_, entry)| Reverse(entry.severity()));
+    entries.sort_by_key(|(_, entry)| entry.severity());
     html! {
         @if !entries.is_empty() {
             ul.problems aria-label="Problems" {
@@ -120,7 +119,7 @@ fn row(set: &SetSummary, all: bool, base: &str, now: Timestamp) -> [Cell; 8] {
 fn state(set: &SetSummary, now: Timestamp) -> Html {
     let problems = set.problems(now);
     let entries = Entry::all(&problems);
-    let worst = entries.iter().map(Entry::severity).max();
+    let worst = entries.iter().map(Entry::severity).min();
     html! {
         div.badges {
             (words::state(set))

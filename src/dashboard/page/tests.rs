@@ -10,7 +10,7 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::dashboard::exposition::Family;
+use crate::dashboard::samples::Family;
 use crate::dashboard::samples::{Plot, Scrape};
 use crate::dashboard::view::Message;
 

@@ -2,7 +2,8 @@
 
 use guardian_admission::guard_status::State;
 use guardian_ledger::Verdict;
-use guardian_status::problem::{Entry, Severity};
+use guardian_policy::finding::Severity;
+use guardian_status::problem::Entry;
 use guardian_status::{Phase, PodSummary, SetSummary};
 use jiff::Timestamp;
 use maud::{Html, html};
@@ -71,8 +72,8 @@ pub(super) fn problem(entry: &Entry<'_>) -> Html {
 /// The tone for the severity of a problem.
 pub(super) const fn severity(severity: Severity) -> Tone {
     match severity {
-        Severity::Warning => Tone::Wait,
-        Severity::Critical => Tone::Bad,
+        Severity::Warning | Severity::Note | Severity::Ok => Tone::Wait,
+        Severity::Error => Tone::Bad,
     }
 }
 

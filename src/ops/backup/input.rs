@@ -115,7 +115,7 @@ mod tests {
     }
 
     fn script(text: &str) -> Program {
-        Program::Script { name: "load.sh".to_owned(), text: format!("#!/bin/sh\n{text}\n") }
+        Program::Script { name: "load.sh".to_owned(), text: format!("#!/bin/sh\n{text}\n").into() }
     }
 
     #[tokio::test]

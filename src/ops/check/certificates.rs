@@ -1,6 +1,6 @@
 //! Checks that the webhook configurations are complete, and the CAs that they trust.
 
-use guardian_policy::finding::Finding;
+use guardian_recognition::rules::{Finding, rule};
 use jiff::{SignedDuration, Timestamp};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
@@ -59,9 +59,9 @@ pub(super) fn check(configurations: &Configurations, now: Timestamp) -> Vec<Find
 
 fn configuration(subject: &str, found: Result<Option<Vec<Webhook>>, &Failure>, wanted: &[&str], now: Timestamp) -> Finding {
     match found.map(|webhooks| trusted(webhooks, wanted, now)) {
-        Err(error) => unread("webhooks", subject, error),
-        Ok(Err((message, remedy))) => Finding::error("webhooks", subject, message, remedy),
-        Ok(Ok(end)) => Finding::ok("webhooks", subject, format!("trusts a CA that is valid until {end}")),
+        Err(error) => unread(rule::WEBHOOKS, subject, error),
+        Ok(Err((message, remedy))) => Finding::error(rule::WEBHOOKS, subject, message, remedy),
+        Ok(Ok(end)) => Finding::ok(rule::WEBHOOKS, subject, format!("trusts a CA that is valid until {end}")),
     }
 }
 

@@ -7,7 +7,7 @@ use std::fmt::Debug;
 use guardian_objects::names::{self, POLICY_WEBHOOK, REQUIRED_WEBHOOKS};
 use guardian_objects::{LabelSelector, Object};
 use guardian_policy::Selector;
-use guardian_policy::finding::Finding;
+use guardian_recognition::rules::{Finding, rule};
 use guardian_status::Namespace;
 use k8s_openapi::api::admissionregistration::v1::{
     MutatingWebhookConfiguration, RuleWithOperations, ValidatingWebhookConfiguration, WebhookClientConfig,
@@ -139,7 +139,7 @@ impl Configurations {
                 format!("{APPLY}. If a rule for all webhooks of the cluster changes it back, exempt this configuration from it");
             let subject = format!("{kind}/{}", self.name);
             let found = pairs.flat_map(|(stored, ours)| differences(stored, ours, namespaces));
-            found.map(|message| Finding::error("webhooks", &subject, message, &remedy)).collect::<Vec<_>>()
+            found.map(|message| Finding::error(rule::WEBHOOKS, &subject, message, &remedy)).collect::<Vec<_>>()
         };
         both.into_iter().flat_map(of_kind).collect()
     }

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use guardian_objects::names::{self, POD_NAME};
 use guardian_policy::Policy;
-use guardian_policy::finding::{Finding, Line, NEEDS_REPLICA, RESERVE, Severity, parse_line};
-use guardian_policy::image_programs::AFTER_RESTART;
+use guardian_policy::finding::{Line, Severity, parse_line};
 use guardian_policy::role::Claim;
+use guardian_recognition::image_programs::AFTER_RESTART;
+use guardian_recognition::rules::{Finding, Rule, rule};
 
 use crate::plumbing::exec::{ExecError, Obstacle};
 use crate::plumbing::messages::printable;
@@ -15,10 +16,13 @@ use crate::plumbing::messages::printable;
 pub(super) fn also_selected(policy: &Policy, set: &str, misfit: Option<String>) -> Finding {
     let remedy = format!("list the StatefulSets that policy {} is meant for in its key `statefulSets`", policy.name);
     match misfit {
-        Some(why) => Finding::error("selector", set, why, remedy),
-        None => {
-            Finding::note("selector", set, format!("policy {} also selects this StatefulSet", policy.name), "check that one, too")
-        }
+        Some(why) => Finding::error(rule::SELECTOR, set, why, remedy),
+        None => Finding::note(
+            rule::SELECTOR,
+            set,
+            format!("policy {} also selects this StatefulSet", policy.name),
+            "check that one, too",
+        ),
     }
 }
 
@@ -31,27 +35,28 @@ pub(super) struct Endpoints {
 
 pub(super) fn role(pod: &str, output: &str) -> Finding {
     match Claim::parse(output) {
-        Ok(claim) => Finding::ok("role", pod, claim.role),
-        Err(why) => Finding::error("role", pod, shown(&why.to_string()), "correct the policy's `role`"),
+        Ok(claim) => Finding::ok(rule::ROLE, pod, claim.role),
+        Err(why) => Finding::error(rule::ROLE, pod, shown(&why.to_string()), "correct the policy's `role`"),
     }
 }
 
 /// The lines of a `preflight` task that begin with `ok:`, `warning:` or `error:`.
 pub(super) fn preflight(pod: &str, output: &str) -> Vec<Finding> {
     let finding = |line: Line<'_>| {
-        let name = [NEEDS_REPLICA, RESERVE].into_iter().find(|rule| line.rule == Some(rule)).unwrap_or("preflight");
+        let name =
+            [rule::NEEDS_REPLICA, rule::RESERVE].into_iter().find(|rule| line.rule == Some(rule.name)).unwrap_or(rule::PREFLIGHT);
         Finding { severity: line.weight(), ..Finding::error(name, pod, shown(line.text), "") }
     };
     let findings: Vec<Finding> = output.lines().filter_map(parse_line).map(finding).collect();
     if findings.is_empty() {
         let remedy = "let it print lines that begin with `ok: `, `warning: ` or `error: `";
-        return vec![Finding::error("preflight", pod, "the task has reported nothing", remedy)];
+        return vec![Finding::error(rule::PREFLIGHT, pod, "the task has reported nothing", remedy)];
     }
     findings
 }
 
 /// The result for a command that has failed, or could not be started.
-pub(super) fn not_run(name: &'static str, pod: &str, error: &ExecError, brings_shell: bool) -> Finding {
+pub(super) fn not_run(name: &'static Rule, pod: &str, error: &ExecError, brings_shell: bool) -> Finding {
     let no_shell = "the image has no shell";
     match error.obstacle {
         Some(Obstacle::NotAShellScript) => Finding::note(name, pod, error.to_string(), "run it with `guardian run`"),
@@ -68,7 +73,7 @@ pub(super) fn not_run(name: &'static str, pod: &str, error: &ExecError, brings_s
 
 /// A command that fails before the pods have the programs of `inject.shell` must not prevent the restart that adds them.
 pub(super) fn await_tools(check: &mut Finding) {
-    if check.severity == Severity::Error && ["role", "command"].contains(&check.rule) {
+    if check.severity == Severity::Error && [rule::ROLE, rule::COMMAND].contains(&check.rule) {
         check.severity = Severity::Warning;
         AFTER_RESTART.clone_into(&mut check.remedy);
     }
@@ -83,18 +88,18 @@ pub(super) fn services(policy: &Policy, services: &[Endpoints], primaries: &[&St
     let pinned = pinned.iter().copied().filter(|service| pinned.iter().all(|other| other.pods == service.pods));
     let by_role = services.iter().filter(|service| service.selector.get(names::ROLE).is_some_and(|role| policy.is_primary(role)));
     let check = |Endpoints { service, selector, pods }: &Endpoints| match pods.as_slice() {
-        [only] if only == *primary => Finding::ok("service", service, format!("it leads to the primary {primary}")),
+        [only] if only == *primary => Finding::ok(rule::SERVICE, service, format!("it leads to the primary {primary}")),
         [] if !selector.contains_key(POD_NAME) => Finding {
             severity: Severity::Warning,
             ..Finding::error(
-                "service",
+                rule::SERVICE,
                 service,
                 "it leads to no pod",
                 format!("it will once {primary} is guarded, and has its role label"),
             )
         },
         _ => Finding::error(
-            "service",
+            rule::SERVICE,
             service,
             format!("it does not lead to the primary {primary}, so writes through it fail"),
             "move the primary to the pod that it selects, or correct its selector",

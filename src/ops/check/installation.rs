@@ -1,6 +1,6 @@
 //! Checks the Deployments, and the endpoints of the webhook's Service.
 
-use guardian_policy::finding::Finding;
+use guardian_recognition::rules::{Finding, rule};
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::Api;
@@ -24,7 +24,7 @@ pub(super) async fn check(cluster: &Cluster, installation: &str, configurations:
     let subject = format!("{installation}/{SERVICE}");
     checks.push(match call(format!("list the EndpointSlices of {installation}"), slices.list(&of_service)).await {
         Ok(slices) => endpoints(&slices.items, subject),
-        Err(error) => unread("endpoints", subject, &error),
+        Err(error) => unread(rule::ENDPOINTS, subject, &error),
     });
     checks
 }
@@ -40,7 +40,7 @@ pub(super) async fn running(cluster: &Cluster, installation: &str, configuration
     // A controller that cannot get the Lease stands by, and counts as available.
     if let Some(outage) = outage::present(cluster).await {
         let remedy = format!("find out why: kubectl -n {installation} logs deployment/guardian-controller");
-        checks.push(Finding::error("deployment", format!("{installation}/guardian-controller"), outage, remedy));
+        checks.push(Finding::error(rule::DEPLOYMENT, format!("{installation}/guardian-controller"), outage, remedy));
     }
     checks
 }
@@ -50,7 +50,7 @@ pub(super) async fn version(cluster: &Cluster) -> Option<Finding> {
     let subject = format!("{}/guardian-controller", cluster.installation);
     let is_older = outage::has_older_controller(cluster).await;
     is_older.then(|| {
-        Finding::error("version", subject, "the controller is older than this command, and may not read its policies", APPLY)
+        Finding::error(rule::VERSION, subject, "the controller is older than this command, and may not read its policies", APPLY)
     })
 }
 
@@ -61,7 +61,7 @@ async fn part(cluster: &Cluster, installation: &str, (name, without): (&str, &st
     match call(format!("read the Deployment {subject}"), deployments.get_opt(name)).await {
         Ok(None) if injected != Some(false) => without_certs(injected, subject),
         Ok(deployment) => replicas(deployment.as_ref(), &subject, (installation, name), without),
-        Err(error) => unread("deployment", subject, &error),
+        Err(error) => unread(rule::DEPLOYMENT, subject, &error),
     }
 }
 
@@ -77,13 +77,13 @@ fn without_certs(injected: Option<bool>, subject: String) -> Finding {
             "ask somebody who has the permission to read the ValidatingWebhookConfiguration",
         ),
     };
-    Finding::note("deployment", subject, message, remedy)
+    Finding::note(rule::DEPLOYMENT, subject, message, remedy)
 }
 
 fn replicas(deployment: Option<&Deployment>, subject: &str, (installation, name): (&str, &str), without: &str) -> Finding {
     let Some(deployment) = deployment else {
         let remedy = format!("if the guardian is in another namespace, name that with --installation. Otherwise, {APPLY}");
-        return Finding::error("deployment", subject, format!("it does not exist: {without}"), remedy);
+        return Finding::error(rule::DEPLOYMENT, subject, format!("it does not exist: {without}"), remedy);
     };
     let wanted = deployment.spec.as_ref().and_then(|spec| spec.replicas).unwrap_or(1);
     let status = deployment.status.clone().unwrap_or_default();
@@ -96,17 +96,20 @@ fn replicas(deployment: Option<&Deployment>, subject: &str, (installation, name)
     let is_overdue =
         status.conditions.iter().flatten().any(|condition| condition.reason.as_deref() == Some("ProgressDeadlineExceeded"));
     match (available, has_old_pods, is_overdue) {
-        (0, ..) => Finding::error("deployment", subject, format!("{message}: {without}"), remedy),
-        (_, true, true) => {
-            Finding::error("deployment", subject, format!("{message}, but its rollout is stuck, and old pods still run"), remedy)
-        }
+        (0, ..) => Finding::error(rule::DEPLOYMENT, subject, format!("{message}: {without}"), remedy),
+        (_, true, true) => Finding::error(
+            rule::DEPLOYMENT,
+            subject,
+            format!("{message}, but its rollout is stuck, and old pods still run"),
+            remedy,
+        ),
         (_, true, false) => Finding::note(
-            "deployment",
+            rule::DEPLOYMENT,
             subject,
             format!("{message}, but its rollout has not ended, and old pods still run"),
             format!("wait for it: kubectl -n {installation} rollout status deployment {name}"),
         ),
-        (_, false, _) => Finding::ok("deployment", subject, message),
+        (_, false, _) => Finding::ok(rule::DEPLOYMENT, subject, message),
     }
 }
 
@@ -119,11 +122,16 @@ fn endpoints(slices: &[EndpointSlice], subject: String) -> Finding {
         let together = first.filter(|_| !others.is_empty() && others.iter().all(|other| other == first));
         let together =
             together.map(|node| format!(", all on node {node}: if there are others, delete one of the pods, which moves it"));
-        return Finding::ok("endpoints", subject, format!("{} ready{}", nodes.len(), together.unwrap_or_default()));
+        return Finding::ok(rule::ENDPOINTS, subject, format!("{} ready{}", nodes.len(), together.unwrap_or_default()));
     }
     let remedy =
         "a replica is ready once it has listed all policies and has a valid certificate: see /readyz of the webhook, or its log";
-    Finding::error("endpoints", subject, "the Service has no ready endpoints, so the API server cannot reach the webhook", remedy)
+    Finding::error(
+        rule::ENDPOINTS,
+        subject,
+        "the Service has no ready endpoints, so the API server cannot reach the webhook",
+        remedy,
+    )
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use guardian_objects::WebhookRefusal;
 use guardian_objects::names::POLICY_WEBHOOK;
-use guardian_policy::finding::Finding;
+use guardian_recognition::rules::{Finding, rule};
 use guardian_status::Namespace;
 use k8s_openapi::api::rbac::v1::RoleBinding;
 use kube::Api;
@@ -23,14 +23,19 @@ pub(super) async fn check(cluster: &Cluster, installation: &str, namespaces: &[N
             checks.push(binding(cluster, installation, &namespace.name).await);
         } else {
             let message = "it is not enabled: nothing is guarded there";
-            checks.push(Finding::note("namespace", &namespace.name, message, format!("run: guardian enable {}", namespace.name)));
+            checks.push(Finding::note(
+                rule::NAMESPACE,
+                &namespace.name,
+                message,
+                format!("run: guardian enable {}", namespace.name),
+            ));
         }
     }
     checks.extend(approved(cluster, namespaces).await);
     checks.push(match namespaces.iter().find(|namespace| namespace.enabled) {
         Some(namespace) => asked(submit_invalid_policy(cluster, &namespace.name).await, &namespace.name, installation),
         None => Finding::note(
-            "webhook is called",
+            rule::WEBHOOK_IS_CALLED,
             "",
             "there is no enabled namespace in which this could be tested",
             "enable one: guardian enable NAMESPACE",
@@ -44,24 +49,24 @@ pub(super) async fn binding(cluster: &Cluster, installation: &str, namespace: &s
     let bindings: Api<RoleBinding> = cluster.api(namespace);
     let remedy = format!("run: guardian enable {namespace}");
     match call(format!("read the RoleBindings of {namespace}"), bindings.get_opt(CONTROLLER)).await {
-        Err(error) => unread("namespace", namespace, &error),
+        Err(error) => unread(rule::NAMESPACE, namespace, &error),
         Ok(None) => {
             let message = format!("the RoleBinding {CONTROLLER} is missing, so no hooks run there");
-            Finding::error("namespace", namespace, message, remedy)
+            Finding::error(rule::NAMESPACE, namespace, message, remedy)
         }
         Ok(Some(binding)) => {
             if is_for(&binding, installation) {
-                return Finding::ok("namespace", namespace, "enabled, and the controller has its permissions");
+                return Finding::ok(rule::NAMESPACE, namespace, "enabled, and the controller has its permissions");
             }
             let message = format!("the RoleBinding {CONTROLLER} belongs to another installation than {installation}");
-            Finding::error("namespace", namespace, message, format!("delete it, then {remedy}"))
+            Finding::error(rule::NAMESPACE, namespace, message, format!("delete it, then {remedy}"))
         }
     }
 }
 
 /// Checks whether the policies of the enabled namespaces are in force.
 async fn approved(cluster: &Cluster, namespaces: &[Namespace]) -> Vec<Finding> {
-    let name = "policies";
+    let name = rule::POLICIES;
     let approvals = match cluster.approvals().await {
         Ok((Some(approvals), None)) => approvals,
         Ok((Some(_), Some(lost))) => {
@@ -95,7 +100,7 @@ async fn approved(cluster: &Cluster, namespaces: &[Namespace]) -> Vec<Finding> {
 
 /// What the API server's answer says about the webhook.
 fn asked(answer: Result<(), Failure>, namespace: &str, installation: &str) -> Finding {
-    let name = "webhook is called";
+    let name = rule::WEBHOOK_IS_CALLED;
     let Err(error) = answer else {
         let message = "an invalid policy was accepted: the API server does not call the webhook for this namespace";
         let remedy = "compare the namespaceSelector of the ValidatingWebhookConfiguration with the namespace's labels";

@@ -1,11 +1,11 @@
-//! Tries the programs of a policy's built-in scripts in running pods. `guardian_policy::image_programs` decides.
+//! Tries the programs of a policy's built-in scripts in running pods. `guardian_recognition::image_programs` decides.
 
 use std::time::Duration;
 
 use guardian_objects::Pod;
 use guardian_policy::Policy;
-use guardian_policy::finding::Finding;
-use guardian_policy::image_programs::{BusyBox, CHECK, Faults, Needs};
+use guardian_recognition::image_programs::{BusyBox, Faults, Needs};
+use guardian_recognition::rules::{Finding, rule};
 
 use super::findings;
 use crate::plumbing::exec::{self, Obstacle};
@@ -61,11 +61,11 @@ pub(crate) async fn needs_busybox(set: &Set, policy: &Policy) -> Result<bool, Fa
 
 async fn probe(set: &Set, policy: &Policy, needs: &Needs, pod: &Pod) -> Result<Faults, Finding> {
     let name = pod.name();
-    match set.run(&Script::tool(CHECK, &needs.probe(), policy.container.as_deref(), TIMEOUT), name).await {
-        Ok(output) => {
-            needs.faults_in(&output).ok_or_else(|| Finding::error(CHECK, name, "its answer is incomplete", "check again"))
-        }
+    match set.run(&Script::tool(rule::PROGRAMS.name, &needs.probe(), policy.container.as_deref(), TIMEOUT), name).await {
+        Ok(output) => needs
+            .faults_in(&output)
+            .ok_or_else(|| Finding::error(rule::PROGRAMS, name, "its answer is incomplete", "check again")),
         Err(error) if matches!(error.obstacle, Some(Obstacle::NoShell | Obstacle::NoProgram)) => Ok(needs.faults_without_shell()),
-        Err(error) => Err(findings::not_run(CHECK, name, &error, false)),
+        Err(error) => Err(findings::not_run(rule::PROGRAMS, name, &error, false)),
     }
 }

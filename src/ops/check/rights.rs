@@ -1,6 +1,6 @@
 //! Checks the permissions of the caller and of the guardian's ServiceAccounts.
 
-use guardian_policy::finding::Finding;
+use guardian_recognition::rules::{Finding, rule};
 use guardian_status::Namespace;
 use k8s_openapi::api::admissionregistration::v1::{ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding};
 use k8s_openapi::api::authorization::v1::{
@@ -73,11 +73,11 @@ async fn admission_policy(cluster: &Cluster, policy: &AdmissionPolicy) -> Findin
     let AdmissionPolicy { name, subject, effect, without } = *policy;
     let both = async { tokio::try_join!(policies.get_metadata_opt(name), bindings.get_metadata_opt(name)) };
     match call(format!("read the ValidatingAdmissionPolicy {name}"), both).await {
-        Err(error) => unread("permissions", subject, &error),
-        Ok((Some(_), Some(_))) => Finding::ok("permissions", subject, effect),
+        Err(error) => unread(rule::PERMISSIONS, subject, &error),
+        Ok((Some(_), Some(_))) => Finding::ok(rule::PERMISSIONS, subject, effect),
         Ok(_) => {
             let message = format!("the ValidatingAdmissionPolicy {name} or its binding is missing, so {without}");
-            Finding::error("permissions", subject, message, APPLY)
+            Finding::error(rule::PERMISSIONS, subject, message, APPLY)
         }
     }
 }
@@ -132,9 +132,9 @@ async fn own(cluster: &Cluster, installation: &str) -> Vec<Finding> {
             }
         }
         checks.push(match missing {
-            None => Finding::ok("your permissions", what, "granted"),
+            None => Finding::ok(rule::YOUR_PERMISSIONS, what, "granted"),
             Some(missing) => {
-                Finding::note("your permissions", what, missing, "if you need this, ask an administrator of the cluster")
+                Finding::note(rule::YOUR_PERMISSIONS, what, missing, "if you need this, ask an administrator of the cluster")
             }
         });
     }
@@ -161,12 +161,12 @@ async fn service_account(
                         format!("run: guardian enable {namespace}. If that does not help, apply the manifests of this version: ClusterRole guardian-namespace is older")
                     },
                 );
-                return Finding::error("permissions", subject, format!("{user} may not {what}"), remedy);
+                return Finding::error(rule::PERMISSIONS, subject, format!("{user} may not {what}"), remedy);
             }
-            Err(error) => return unread("permissions", subject, &error),
+            Err(error) => return unread(rule::PERMISSIONS, subject, &error),
         }
     }
-    Finding::ok("permissions", subject, "all granted")
+    Finding::ok(rule::PERMISSIONS, subject, "all granted")
 }
 
 async fn may(cluster: &Cluster, attributes: ResourceAttributes) -> Result<bool, Failure> {

@@ -8,14 +8,14 @@ use std::path::PathBuf;
 use guardian_lifecycle::request::restart_order::ReportedRole;
 use guardian_objects::{Container, Object, Pod, Service, StatefulSet, of_kind, sends_to};
 use guardian_policy::Policy;
-use guardian_policy::finding::Finding;
-use guardian_policy::image_programs::AFTER_RESTART;
 use guardian_policy::role::Claim;
+use guardian_recognition::image_programs::AFTER_RESTART;
+use guardian_recognition::rules::{Finding, Rule, rule};
 use kube::api::ListParams;
 
 use super::findings::{self, Endpoints};
 use super::programs;
-use super::result::{Check, unread};
+use super::result::unread;
 use crate::ops::new::stored;
 use crate::plumbing::cluster::Cluster;
 use crate::plumbing::failure::Failure;
@@ -23,12 +23,9 @@ use crate::plumbing::script::Script;
 use crate::plumbing::set::Set;
 use crate::plumbing::{exec, in_force, manifests, preflight, schedules};
 
-/// The task that tests a policy's assumptions.
-const PREFLIGHT: &str = "preflight";
-
 /// What the commands of a policy have found in the pods of a StatefulSet.
 pub(crate) struct Examination {
-    pub(crate) checks: Vec<Check>,
+    pub(crate) checks: Vec<Finding>,
     /// The role of each pod that has reported one, in the order of the ordinals.
     pub(crate) roles: Vec<ReportedRole>,
 }
@@ -48,7 +45,7 @@ pub(crate) async fn check(
     namespace: &str,
     name: Option<&str>,
     files: &[PathBuf],
-) -> Result<Vec<Check>, Failure> {
+) -> Result<Vec<Finding>, Failure> {
     let policies = if files.is_empty() {
         approved_policies(cluster, namespace).await?
     } else {
@@ -61,7 +58,7 @@ pub(crate) async fn check(
         return Err(format!("no policy in the files selects a StatefulSet in {namespace}: `guardian new` writes one").into());
     }
     let around: Vec<&Object> = objects.iter().collect();
-    let mut checks: Vec<Check> = Vec::new();
+    let mut checks: Vec<Finding> = Vec::new();
     for own in &names {
         let set = Set::open(cluster, namespace, own).await?;
         let policy =
@@ -77,12 +74,12 @@ pub(crate) async fn check(
             _ => checks.extend(against(&set, policy).await?),
         }
     }
-    checks.extend(schedules::harmful_proofs(cluster, &[namespace], name).await.into_iter().map(Check::from));
+    checks.extend(schedules::harmful_proofs(cluster, &[namespace], name).await);
     Ok(checks)
 }
 
 /// Checks one StatefulSet against a policy.
-pub(crate) async fn against(set: &Set, policy: &Policy) -> Result<Vec<Check>, Failure> {
+pub(crate) async fn against(set: &Set, policy: &Policy) -> Result<Vec<Finding>, Failure> {
     Ok(examine(set, policy).await?.checks)
 }
 
@@ -114,7 +111,7 @@ impl Subject<'_> {
         checks.extend(of_commands);
         let in_order = pods.iter().filter_map(|pod| roles.remove_entry(pod.name()));
         Ok(Examination {
-            checks: findings::merged(checks).into_iter().map(Check::from).collect(),
+            checks: findings::merged(checks),
             roles: in_order.map(|(pod, role)| ReportedRole { pod, role }).collect(),
         })
     }
@@ -143,7 +140,7 @@ impl Subject<'_> {
             let found = self.set.cluster.read::<Pod>(&self.set.namespace, &name).await?;
             match found.filter(|pod| pod.phase() == "Running") {
                 Some(pod) => pods.push(pod),
-                None => checks.push(Finding::note("pod", name, "it is not running", "check again when it runs")),
+                None => checks.push(Finding::note(rule::POD, name, "it is not running", "check again when it runs")),
             }
         }
         if pods.is_empty() {
@@ -158,7 +155,7 @@ impl Subject<'_> {
         let mut checks = Vec::new();
         let Some(command) = Script::role(self.policy) else { return (roles, checks) };
         for pod in pods {
-            match self.run("role", pod, &command).await {
+            match self.run(rule::ROLE, pod, &command).await {
                 Ok(output) => {
                     checks.push(findings::role(pod.name(), &output));
                     roles.extend(Claim::parse(&output).map(|claim| (pod.name().to_owned(), claim.role)));
@@ -174,7 +171,7 @@ impl Subject<'_> {
         let services: Vec<Service> =
             match self.set.cluster.read_all("Services", &self.set.namespace, &ListParams::default()).await {
                 Ok(services) => services,
-                Err(error) => return vec![unread("service", "", &error)],
+                Err(error) => return vec![unread(rule::SERVICE, "", &error)],
             };
         let template = self.set.object.pod_labels();
         let mut of_this_set = Vec::new();
@@ -191,18 +188,18 @@ impl Subject<'_> {
     }
 
     async fn preflight(&self, pods: &[Pod]) -> Vec<Finding> {
-        let Some(hook) = self.policy.tasks.get(PREFLIGHT).map(|task| &task.hook) else {
-            let message = format!("policy {} has no task `{PREFLIGHT}`", self.policy.name);
-            return vec![Finding::note(PREFLIGHT, "", message, "`guardian drill` tests the whole policy on a copy")];
+        let Some(hook) = self.policy.tasks.get("preflight").map(|task| &task.hook) else {
+            let message = format!("policy {} has no task `preflight`", self.policy.name);
+            return vec![Finding::note(rule::PREFLIGHT, "", message, "`guardian drill` tests the whole policy on a copy")];
         };
-        let command = Script::hook(self.policy, PREFLIGHT, hook);
+        let command = Script::hook(self.policy, rule::PREFLIGHT.name, hook);
         let mut checks = Vec::new();
         for pod in pods {
             match preflight::run(self.set, pod, self.policy, &command).await {
-                Err(error) if self.waits_for_busybox(pod, &error) => checks.push(cannot_run_yet(PREFLIGHT, pod)),
+                Err(error) if self.waits_for_busybox(pod, &error) => checks.push(cannot_run_yet(rule::PREFLIGHT, pod)),
                 Ok(output) => checks.extend(findings::preflight(pod.name(), &output)),
                 Err(error) => {
-                    checks.push(findings::not_run(PREFLIGHT, pod.name(), &error, self.policy.inject.shell.is_some()));
+                    checks.push(findings::not_run(rule::PREFLIGHT, pod.name(), &error, self.policy.inject.shell.is_some()));
                 }
             }
         }
@@ -216,7 +213,7 @@ impl Subject<'_> {
     }
 
     /// Runs a command in a pod, and returns its output.
-    async fn run(&self, check: &'static str, pod: &Pod, command: &Script<'_>) -> Result<String, Finding> {
+    async fn run(&self, check: &'static Rule, pod: &Pod, command: &Script<'_>) -> Result<String, Finding> {
         let name = pod.name();
         let output = self.set.run(command, name).await;
         output.map_err(|error| {
@@ -233,6 +230,6 @@ impl Subject<'_> {
     }
 }
 
-fn cannot_run_yet(check: &'static str, pod: &Pod) -> Finding {
+fn cannot_run_yet(check: &'static Rule, pod: &Pod) -> Finding {
     Finding::note(check, pod.name(), "its script cannot run yet", AFTER_RESTART)
 }

@@ -6,8 +6,8 @@ use std::path::Path;
 use guardian_advice::drill::writes::Client;
 use guardian_objects::pod_template::with_only;
 use guardian_objects::{Container, EnvVar, Mount, Object, Pod, PodSpec, StatefulSet, Volume, metadata, names};
-use guardian_policy::image_programs::shell_container;
 use guardian_policy::{Drill, Policy, Probe, Program};
+use guardian_recognition::image_programs::shell_container;
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::json;
 
@@ -114,7 +114,7 @@ pub(super) fn files(policy: &Policy, commands: Option<&Drill>) -> Object {
 
 fn as_file(probe: &Probe) -> String {
     match &probe.program {
-        Program::Script { text, .. } => text.clone(),
+        Program::Script { text, .. } => text.to_string(),
         Program::Command(arguments) => {
             let quoted: Vec<String> = arguments.iter().map(|argument| format!("'{}'", argument.replace('\'', r"'\''"))).collect();
             format!("#!/bin/sh\nexec {}\n", quoted.join(" "))

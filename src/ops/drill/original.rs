@@ -94,7 +94,7 @@ fn container_of(set: &StatefulSet, policy: &Policy) -> Result<String, Failure> {
 /// Reads manifests from a text, as the tests write them.
 #[cfg(test)]
 pub(super) fn parsed(text: &str) -> Result<Original, Failure> {
-    Original::of(&manifests::documents("set.yaml", text.as_bytes())?, None, None)
+    Original::of(&manifests::documents("set.yaml", text.as_bytes(), &mut manifests::Budget::default())?, None, None)
 }
 
 /// A StatefulSet in the namespace `shop` with a policy. `pod` has further lines of the pod's `spec`, and `others` further documents.

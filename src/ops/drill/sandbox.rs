@@ -11,8 +11,9 @@ use super::commands;
 use super::copy::Copy;
 use crate::plumbing::cluster::call;
 use crate::plumbing::failure::Failure;
+use crate::plumbing::helper_pod::HelperPod;
 use crate::plumbing::isolation;
-use crate::plumbing::sandbox::{Sandbox, create_pod};
+use crate::plumbing::sandbox::Sandbox;
 use crate::plumbing::set::Set;
 use crate::plumbing::settled::View;
 
@@ -42,7 +43,7 @@ impl Sandbox {
             return Err(format!("the webhook has not guarded StatefulSet {}: {advice}", copy.set()).into());
         }
         let Some(client) = &copy.client else { return Ok(()) };
-        create_pod(&self.cluster, &self.namespace, client).await?;
+        HelperPod { cluster: &self.cluster, namespace: &self.namespace, name: client.name() }.create(&[client]).await?;
         say!("The clients write through the Service {}.", copy.variables.host);
         Ok(())
     }

@@ -212,7 +212,7 @@ impl Task<'_> {
         let redirect = format!(r#"exec {} "${FILE_VARIABLE}""#, if self.name == LOAD { '<' } else { '>' });
         self.hook.env.insert(FILE_VARIABLE.to_owned(), file.to_owned());
         match &mut self.hook.program {
-            Program::Script { text, .. } => *text = text.replacen('\n', &format!("\n{redirect}\n"), 1),
+            Program::Script { text, .. } => *text = text.replacen('\n', &format!("\n{redirect}\n"), 1).into(),
             Program::Command(words) => {
                 words.splice(..0, ["sh", "-c", &format!(r#"{redirect}; exec "$@""#), "sh"].map(str::to_owned));
             }

@@ -42,7 +42,7 @@ impl<'d> HiddenServer<'d> {
         let mut listens_since = None;
         driver
             .until(&format!("the server in {pod}"), async || {
-                worker.look().await?;
+                worker.helper().require_alive().await?;
                 // Most temporary servers of a first start do not listen, so the role is asked afterwards.
                 match database.is_listening(pod).await {
                     Ok(true) => {}
@@ -63,7 +63,7 @@ impl<'d> HiddenServer<'d> {
     pub(super) async fn shut_down(&self, inventory: &Inventory) -> Result<(), Failure> {
         let pod = self.worker.name();
         if let Err(error) = self.database.shut_down(pod, inventory).await
-            && !REPORTING.is_met(async || self.worker.has_succeeded(self.database.container()).await).await?
+            && !REPORTING.is_met(async || self.worker.helper().has_succeeded(self.database.container()).await).await?
         {
             return Err(format!("the server in {pod} has not shut down cleanly: {error}").into());
         }
@@ -103,7 +103,7 @@ impl<'d> HiddenServer<'d> {
 
     pub(super) async fn inventory(&self, has_digests: bool) -> Result<Inventory, Failure> {
         match self.database.inventory(self.worker.name(), has_digests).await {
-            Err(error) => Err(self.worker.explain(error).await),
+            Err(error) => Err(self.worker.helper().explain(error).await),
             read => read,
         }
     }

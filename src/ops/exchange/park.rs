@@ -2,7 +2,6 @@
 //! and a placeholder takes a name that is free.
 
 use guardian_backup::exchange::{self, PodState, placeholder};
-use guardian_cluster::if_unchanged;
 use guardian_objects::{Pod, StatefulSet, named, names};
 use kube::api::{DeleteParams, Patch, PatchParams};
 use serde_json::{Value, json};
@@ -64,7 +63,7 @@ impl Driver {
             owners.iter_mut().for_each(|owner| owner.merge(&json!({"blockOwnerDeletion": false})));
             let mark = json!({"annotations": {(names::PARKED): self.exchange.id}, "ownerReferences": owners});
             match self.change(pod, mark).await {
-                Ok(()) => self.delete(pod, None).await?,
+                Ok(()) => self.cluster.delete_pod(pod, None).await?,
                 failed => unless_outdated(failed)?,
             }
         }
@@ -75,7 +74,7 @@ impl Driver {
         for pod in names.iter().filter_map(|name| named(pods, name)) {
             let others = Vec::from_iter(pod.finalizers().into_iter().filter(|finalizer| *finalizer != names::PARKED));
             unless_outdated(match PodState::of(pod) {
-                PodState::Placeholder => self.delete(pod, None).await,
+                PodState::Placeholder => self.cluster.delete_pod(pod, None).await,
                 _ => self.change(pod, json!({"finalizers": others, "annotations": {(names::PARKED): null}})).await,
             })?;
         }
@@ -104,12 +103,5 @@ impl Driver {
         call(format!("change the pod {name}"), api.patch_metadata(name, &PatchParams::default(), &Patch::Merge(change)))
             .await
             .map(drop)
-    }
-
-    pub(super) async fn delete(&self, pod: &Pod, grace_period_seconds: Option<u32>) -> Result<(), Failure> {
-        let api = self.cluster.api_for::<Pod>(&self.namespace);
-        let name = pod.name();
-        let only_this = DeleteParams { grace_period_seconds, ..if_unchanged(Some(pod.uid().to_owned()), None) };
-        unless_outdated(call(format!("delete the pod {name}"), api.delete(name, &only_this)).await.map(drop))
     }
 }

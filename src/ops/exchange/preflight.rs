@@ -139,12 +139,10 @@ impl Driver {
     async fn require_admitted(&self, pod: &Pod) -> Result<(), Failure> {
         // The new release may bring its ServiceAccount, and the API server would check nothing else without it.
         let mut pod = pod.clone();
-        let api = self.cluster.api_of(&self.namespace, &pod);
-        let what = format!("create the pods of the {}", self.exchange.noun());
-        let mut answer = call(what.clone(), api.create(&dry_run(), &serde_json::from_value(pod.as_json().clone())?)).await;
+        let mut answer = self.cluster.admit(&self.namespace, &pod).await;
         if answer.as_ref().is_err_and(|error| error.refusal() == Some(Refusal::ServiceAccount)) {
             pod.use_default_account();
-            answer = call(what, api.create(&dry_run(), &serde_json::from_value(pod.into_json())?)).await;
+            answer = self.cluster.admit(&self.namespace, &pod).await;
         }
         match answer {
             Err(error) if error.refusal().is_none() => Err(error),

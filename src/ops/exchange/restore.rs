@@ -199,7 +199,7 @@ impl Filling for Replaying {
                 filled.new.identity = Some(target.recovery.base.history.identity.clone());
                 Ok(filled)
             }
-            Err(error) => Err(worker.explain(error).await),
+            Err(error) => Err(worker.helper().explain(error).await),
         }
     }
 

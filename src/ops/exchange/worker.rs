@@ -4,34 +4,26 @@ use std::time::Duration;
 
 use guardian_backup::exchange::migration::{self, StartFailure};
 use guardian_backup::exchange::{DiskUsage, idle_grace_seconds};
-use guardian_objects::{ContainerStatus, Pod, Refusal, StatefulSet};
+use guardian_objects::{Pod, Refusal, StatefulSet};
 use guardian_policy::Program;
-use kube::api::LogParams;
 
 use super::templates::Templates;
 use super::{Driver, QUICKLY, pods};
-use crate::plumbing::cluster::{Cluster, call};
+use crate::plumbing::cluster::Cluster;
 use crate::plumbing::exec::{ExecError, has_unknown_outcome};
 use crate::plumbing::failure::Failure;
-use crate::plumbing::messages::{Excerpt, printable};
+use crate::plumbing::helper_pod::{Disturbed, HelperPod};
 use crate::plumbing::script::Script;
 use crate::plumbing::set::Set;
 use crate::plumbing::settled::View;
 use crate::plumbing::wait::{Found, Wait};
 
 /// How long a pod may take to start, or to go.
-const START: Wait = Wait::within(Duration::from_mins(30)).every(QUICKLY);
+const LONGEST_START: Duration = Duration::from_mins(30);
 /// How long a step on the volumes may take.
 const STEP: Duration = Duration::from_hours(1);
 /// The purpose of the hidden pod that loads a dump.
 pub(crate) const NEW_SERVER: &str = "new";
-/// How many lines of the log of a failed container are shown.
-const LOG_LINES: i64 = 8;
-
-/// A failure that says nothing about the data, such as an evicted pod, so the step is repeated.
-#[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-pub(crate) struct Disturbed(String);
 
 /// Whether a step can be repeated after this failure. Its pods have to be gone first, because a command may still run in them.
 pub(super) fn is_worth_new_pods(error: &Failure) -> bool {
@@ -57,7 +49,8 @@ impl Driver {
 
     /// Waits for something that takes seconds if all is well.
     pub(crate) async fn until<T>(&self, what: &str, look: impl AsyncFnMut() -> Result<Found<T>, Failure>) -> Result<T, Failure> {
-        let found = START.poll(|why| self.tell(&format!("Waiting for {what}: {why}")), look).await?;
+        let found =
+            Wait::within(LONGEST_START).every(QUICKLY).poll(|why| self.tell(&format!("Waiting for {what}: {why}")), look).await?;
         found.or_fail(|why| format!("gave up waiting for {what}: {why}"))
     }
 
@@ -70,7 +63,7 @@ impl Driver {
         if let Err(error) = self.require_own().await {
             return worker.stop().await.and(Err(error));
         }
-        self.until(&format!("the pod {name}"), async || worker.look().await).await?;
+        worker.helper().until_it_runs(LONGEST_START, |line| self.tell(line)).await?;
         Ok(worker)
     }
 
@@ -101,7 +94,7 @@ impl Driver {
             for pod in all.iter().filter(|pod| !pod.is_deleted()) {
                 // Its files are of no use any more, and the script of a first start may ignore the signal to stop.
                 let is_abandoned = pod.name().ends_with(&format!("-{NEW_SERVER}-0"));
-                self.delete(pod, is_abandoned.then_some(1)).await?;
+                self.cluster.delete_pod(pod, is_abandoned.then_some(1)).await?;
             }
             Ok(Found::when(all.is_empty()))
         })
@@ -114,59 +107,14 @@ impl Worker<'_> {
         self.manifest.name()
     }
 
-    /// Whether all its containers run. It fails if they never will.
-    pub(crate) async fn look(&self) -> Result<Found<()>, Failure> {
-        let pod = self.undisturbed().await?;
-        let failed_init = pod.init_statuses().iter().find(|status| status.exit_code().is_some_and(|code| code != 0));
-        if let Some(status) = pod.statuses().iter().find(|status| status.exit_code().is_some()).or(failed_init) {
-            return Err(self.ended(status).await);
-        }
-        let waiting = pod.init_statuses().iter().chain(pod.statuses()).map(ContainerStatus::waiting_message);
-        let why = waiting.chain(pod.why_unschedulable()).find(|why| !why.is_empty()).unwrap_or_default();
-        let runs = pod.spec().containers().iter().all(|container| pod.runs(container.name()));
-        Ok(if runs { Found::Done(()) } else { Found::Pending(printable(why)) })
-    }
-
-    /// Whether a container has ended. It fails if it has done so with an error.
-    pub(crate) async fn has_succeeded(&self, container: &str) -> Result<bool, Failure> {
-        let pod = self.undisturbed().await?;
-        match pod.statuses().iter().find(|status| status.name() == container && status.exit_code().is_some()) {
-            Some(status) if status.exit_code() != Some(0) => Err(self.ended(status).await),
-            ended => Ok(ended.is_some()),
-        }
-    }
-
-    async fn ended(&self, status: &ContainerStatus) -> Failure {
-        let container = status.name();
-        format!("container {container} of {} has ended ({}): {}", self.name(), status.end_reason(), self.log(container).await)
-            .into()
-    }
-
-    async fn undisturbed(&self) -> Result<Pod, Failure> {
-        let Driver { cluster, namespace, .. } = self.driver;
-        let pod = cluster.read::<Pod>(namespace, self.name()).await?;
-        let pod = pod.filter(|pod| !pod.is_deleted() && !pod.is_evicted());
-        Ok(pod.ok_or_else(|| Disturbed(format!("the pod {} was deleted or evicted", self.name())))?)
-    }
-
-    async fn log(&self, container: &str) -> String {
-        let last_lines = LogParams { container: Some(container.to_owned()), tail_lines: Some(LOG_LINES), ..LogParams::default() };
-        let pods = self.driver.cluster.api_for::<Pod>(&self.driver.namespace);
-        let mut excerpt = Excerpt::default();
-        let log = call("read the log of a hidden pod", pods.logs(self.name(), &last_lines)).await.unwrap_or_default();
-        log.lines().for_each(|line| excerpt.push(&printable(line.trim())));
-        excerpt.to_string()
-    }
-
-    /// Replaces the error of a command by its cause, if the pod has ended meanwhile.
-    pub(crate) async fn explain(&self, error: Failure) -> Failure {
-        self.look().await.err().unwrap_or(error)
+    pub(crate) fn helper(&self) -> HelperPod<'_> {
+        HelperPod { cluster: &self.driver.cluster, namespace: &self.driver.namespace, name: self.name() }
     }
 
     /// Turns the error of a command in this pod into a failure. One without an exit code counts as [`Disturbed`].
     pub(crate) async fn explain_exec(&self, what: &str, error: &ExecError) -> Failure {
         let why = format!("{what} in {} has failed: {error}", self.name());
-        self.explain(if error.has_exited { why.into() } else { Disturbed(why).into() }).await
+        self.helper().explain(if error.has_exited { why.into() } else { Disturbed(why).into() }).await
     }
 
     /// Deletes a pod in which no server runs, and does not wait for its end.
@@ -180,15 +128,14 @@ impl Worker<'_> {
     }
 
     async fn delete(&self, is_idle: impl Fn(&Pod) -> bool) -> Result<(), Failure> {
-        let Driver { cluster, namespace, .. } = self.driver;
-        let Some(pod) = cluster.read::<Pod>(namespace, self.name()).await? else { return Ok(()) };
+        let Some(pod) = self.helper().read().await? else { return Ok(()) };
         let grace_seconds = if is_idle(&pod) {
             let Templates { old, new } = self.driver.templates().await?;
             idle_grace_seconds(&[old, new].concat())
         } else {
             1
         };
-        self.driver.delete(&pod, Some(grace_seconds)).await
+        self.driver.cluster.delete_pod(&pod, Some(grace_seconds)).await
     }
 }
 

@@ -80,7 +80,7 @@ pub(super) async fn after_restart(members: &mut [Member], mut report: impl FnMut
     let attempt = async || {
         repeat(members).await?;
         let failed = members.iter().flat_map(Member::failures).next();
-        Ok(failed.map_or(Found::Done(()), |check| Found::Pending(format!("{} {}", check.name, check.subject))))
+        Ok(failed.map_or(Found::Done(()), |check| Found::Pending(format!("{} {}", check.rule.name, check.subject))))
     };
     let found = RECONNECTED.poll(|check| report(&format!("waiting for this check to pass again: {check}")), attempt).await?;
     found.or_fail(|why| why)

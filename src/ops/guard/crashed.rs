@@ -105,7 +105,7 @@ pub(super) async fn replace_pods(members: &[Member], report: &mut impl FnMut(&st
             let mut old_pods = view.pods.iter().filter(|(ordinal, pod)| restart::lacks_our_part(&view.set, **ordinal, pod));
             let Some((_, old)) = old_pods.next_back() else { return Ok(Found::Done(())) };
             if !old.is_deleted() {
-                set.delete_pod(old).await?;
+                set.cluster.delete_pod(old, None).await?;
             }
             Ok(Found::Pending(format!("{} is being replaced", old.name())))
         })

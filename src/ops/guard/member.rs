@@ -6,9 +6,11 @@ use guardian_admission::{guard_status, in_place};
 use guardian_lifecycle::request::restart_order::{self, Rank, ReportedRole};
 use guardian_objects::names;
 use guardian_policy::Policy;
+use guardian_policy::finding::Severity;
+use guardian_recognition::rules::Finding;
 use jiff::SignedDuration;
 
-use crate::ops::check::{self, Check, State};
+use crate::ops::check;
 use crate::plumbing::emptied::Outlook;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::set::Set;
@@ -20,7 +22,7 @@ pub(crate) struct Member {
     /// The manifest of the policy, unless the cluster has it already.
     pub(crate) manifest: Option<String>,
     /// What the policy's commands have found in its pods.
-    pub(crate) checks: Vec<Check>,
+    pub(crate) checks: Vec<Finding>,
     /// The pods that still have to restart, once it is checked.
     pub(crate) left: Vec<String>,
     /// What their restart does to the data.
@@ -62,15 +64,15 @@ impl Member {
     /// Takes note of what a restart does to the data, and of the failed checks that say no more than that.
     pub(super) fn set_outlook(&mut self, outlook: Outlook) {
         if outlook.explains_errors {
-            let of_preflight = self.failures().filter(|check| check.name == "preflight");
+            let of_preflight = self.failures().filter(|check| check.rule.name == "preflight");
             self.explained = of_preflight.map(|check| check.message.clone()).collect();
         }
         self.outlook = outlook;
     }
 
     /// The checks that have failed, apart from those that say only that a restart loses data.
-    pub(crate) fn failures(&self) -> impl Iterator<Item = &Check> {
-        self.checks.iter().filter(|check| check.state == State::Failed && !self.explained.contains(&check.message))
+    pub(crate) fn failures(&self) -> impl Iterator<Item = &Finding> {
+        self.checks.iter().filter(|check| check.severity == Severity::Error && !self.explained.contains(&check.message))
     }
 
     /// Why its running pods cannot be guarded without a restart, as a clause.

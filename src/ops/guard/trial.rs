@@ -3,10 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use guardian_objects::{Container, Object, Pod, StatefulSet, names};
+use guardian_objects::{Container, Pod, StatefulSet, names};
 use guardian_policy::Program;
 use guardian_restart::trial_pod::{self, Outcome};
-use kube::api::PostParams;
 
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::printable;
@@ -19,11 +18,8 @@ const EXECUTED: Duration = Duration::from_secs(15);
 
 /// Whether a quota leaves no room for the pod.
 pub(super) async fn lacks_quota(set: &Set) -> bool {
-    let Some(pod) = trial_pod::stand_in(&set.object).and_then(Object::into_kind::<Pod>) else { return false };
-    let Ok(pod) = serde_json::from_value(pod.as_json().clone()) else { return false };
-    let dry_run = PostParams { dry_run: true, ..PostParams::default() };
-    let created = set.cluster.api_for::<Pod>(&set.namespace).create(&dry_run, &pod).await;
-    matches!(created, Err(kube::Error::Api(status)) if status.message.contains("exceeded quota"))
+    let Some(pod) = trial_pod::stand_in(&set.object) else { return false };
+    set.cluster.admit(&set.namespace, &pod).await.is_err_and(|error| error.to_string().contains("exceeded quota"))
 }
 
 /// Why a running pod cannot execute the runner. Without a hook among its init containers, its status does not show that.
@@ -41,7 +37,7 @@ pub(super) async fn on_each_node(set: &Set, guarded: &StatefulSet, report: &mut 
     let mut worst = Outcome::Works;
     for node in BTreeSet::from_iter(pods.values().filter_map(Pod::node)) {
         report(&format!("trying the guardian's image on node {node}"));
-        match trial::run(set, |is_small| trial_pod::manifest(guarded, node, is_small), trial_pod::outcome).await? {
+        match trial::run(set, |size| trial_pod::manifest(guarded, node, size), trial_pod::outcome).await? {
             Outcome::Works => {}
             Outcome::Fails(obstacle) => return Ok(Outcome::Fails(printable(&obstacle))),
             Outcome::Unknown(why) => {

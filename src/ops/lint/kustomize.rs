@@ -34,7 +34,7 @@ impl Kustomize {
         let is_one = |file: &&PathBuf| file.file_stem().is_some_and(|name| name == "kustomization");
         for file in files.iter().filter(is_one) {
             let folder = file.parent().unwrap_or(Path::new("."));
-            for document in manifests::read_file(file).unwrap_or_default() {
+            for document in manifests::read_file(file, &mut manifests::Budget::default()).unwrap_or_default() {
                 all.add(folder, document.value.as_json());
             }
         }

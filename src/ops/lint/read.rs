@@ -63,9 +63,10 @@ pub(super) fn manifests(paths: &[PathBuf], policy: &[PathBuf]) -> Result<Manifes
     let (others, policies) = (files(paths)?.concat(), files(policy)?.concat());
     let kustomize = Kustomize::of(&[&*others, &policies].concat());
     let mut all = Manifests { items: Vec::new(), found: Vec::new(), files: others.len() + policies.len() };
+    let mut budget = manifests::Budget::default();
     let counts = |document: &Document, at: usize| policies.is_empty() || at >= others.len() || document.policy().is_none();
     for (at, file) in others.iter().chain(&policies).enumerate().filter(|(_, file)| !kustomize.is_patch(file)) {
-        match manifests::read_file(file) {
+        match manifests::read_file(file, &mut budget) {
             Ok(documents) => {
                 let documents = documents.into_iter().filter(|document| counts(document, at));
                 documents.for_each(|document| all.add(document, &kustomize));

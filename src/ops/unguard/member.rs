@@ -23,6 +23,15 @@ use crate::plumbing::wait::{Found, Wait};
 /// How long replicas may take to find their restarted primary, whose commits can wait for them.
 const WRITABLE: Wait = Wait::within(Duration::from_secs(120)).every(Duration::from_secs(2));
 
+/// Who restarts the pods.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Restarter {
+    /// The command does so, one pod at a time.
+    Command,
+    /// Kubernetes does so by the update strategy, after the command has ended.
+    Kubernetes,
+}
+
 pub(crate) struct Member {
     pub(crate) set: Set,
     /// Its policy, or else the basic one of its database.
@@ -52,21 +61,36 @@ pub(super) enum Writes {
 }
 
 impl Member {
-    pub(super) async fn examine(set: Set, policy: Option<Policy>, around: &[Object]) -> Result<Self, Failure> {
+    pub(super) async fn examine(
+        set: Set,
+        policy: Option<Policy>,
+        around: &[Object],
+        restarter: Restarter,
+    ) -> Result<Self, Failure> {
         let mut pods = set.view().await?.pods;
         let primaries = primaries(&set, policy.as_ref(), pods.values()).await;
         let held = leaving::held_by_partition(&set.object, &pods);
         let has_our_part = !guardian_admission::eject(&set.object).is_empty();
         pods.retain(|ordinal, pod| {
-            let is_outdated = has_our_part && !leaving::returns_to(&set.object, pod);
-            (is_outdated || in_place::has_runner_volume(pod)) && first_restart::reaches(&set.object, *ordinal)
+            let restarts = match restarter {
+                Restarter::Command => in_place::has_runner_volume(pod) || has_our_part && !leaving::returns_to(&set.object, pod),
+                Restarter::Kubernetes => !first_restart::is_on_delete(&set.object),
+            };
+            restarts && first_restart::reaches(&set.object, *ordinal)
         });
         // What the hooks of a full policy save at a stop is no longer saved afterwards.
         let without_hooks = policy.as_ref().filter(|policy| !policy.prepares_data());
-        let outlook = emptied::outlook(&set, without_hooks, around, |ordinal| pods.contains_key(&ordinal)).await?;
+        let mut outlook = emptied::outlook(&set, without_hooks, around, |ordinal| pods.contains_key(&ordinal)).await?;
         let cron_jobs = schedule::cron_jobs(&set.cluster, &set.namespace, set.name()).await.unwrap_or_default();
         let announcements = schedule::announcements(&set).await.unwrap_or_default();
-        let obstacle = held.or_else(|| first_restart::obstacle(&set.object).filter(|_| !pods.is_empty()));
+        let obstacle = match restarter {
+            Restarter::Command if pods.is_empty() => held,
+            Restarter::Command => held.or_else(|| first_restart::obstacle(&set.object)),
+            Restarter::Kubernetes => {
+                outlook.loss = outlook.loss.or(outlook.loss_if_unattended.take());
+                None
+            }
+        };
         let left = pods.values().rev().map(|pod| pod.name().to_owned()).collect();
         Ok(Self { set, policy, left, primaries, outlook, cron_jobs, announcements, obstacle })
     }

@@ -5,7 +5,7 @@ use guardian_objects::names;
 use guardian_restart::{first_restart, leaving};
 
 use super::member::Member;
-use crate::ops::disable::eject;
+use super::template;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::now;
 use crate::plumbing::removal::Removal;
@@ -28,6 +28,16 @@ pub(super) async fn pods(member: &Member, accepts_outage: bool, report: &mut imp
     wait::follow(report, advance).await
 }
 
+/// Excludes a StatefulSet from all policies. If the guardian's part is in its template but has not reached a pod, the same patch takes
+/// it back, because the webhook keeps such a pod running only while the StatefulSet has its mark.
+pub(super) async fn exclude(set: &Set) -> Result<(), Failure> {
+    let view = set.view().await?;
+    if view.pods.values().any(|pod| leaving::returns_to(&view.set, pod)) {
+        wait::follow(|_| (), async || begin(set).await).await?;
+    }
+    set.merge(&leaving::exclude(&set.reread().await?.object)).await.map(drop)
+}
+
 /// The webhook removes the guardian's part when the template changes. If it is down, this does so.
 async fn begin(set: &Set) -> Result<Found<()>, Failure> {
     let set = set.reread().await?;
@@ -42,5 +52,5 @@ async fn begin(set: &Set) -> Result<Found<()>, Failure> {
         None => leaving::begin(&set.object, &now().to_string()),
     };
     let Some(changed) = set.merge_as_owner(&set.object, &change).await? else { return Ok(Found::when(false)) };
-    eject::restore_template(&set.cluster, &set.namespace, changed).await.map(Found::Done)
+    template::restore_template(&set.cluster, &set.namespace, changed).await.map(Found::Done)
 }

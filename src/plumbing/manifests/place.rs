@@ -1,25 +1,23 @@
 //! Finds the position of a value in a file: line and column, starting at 1.
 
-use super::Document;
-use super::yaml::{self, Content};
+use guardian_policy::tree::{self, Content, Node};
+
+use super::yaml::is_merge_key;
+use super::{Budget, Document};
 
 impl Document {
     /// The position of the value at `path`. If it does not exist, that of the innermost existing parent; if the text cannot be parsed, that
     /// of the document.
     pub(crate) fn place(&self, path: &[String]) -> (u64, u64) {
         let source = &self.source;
-        let parse = || yaml::read(&source.text, false).ok().flatten();
+        let parse = || tree::read(&source.text, Budget::default().limits()).ok()?.0;
         let Some(mut at) = source.tree.get_or_init(parse).as_ref() else { return (source.first_line + 1, 1) };
         for step in self.within.iter().chain(path) {
-            let below = match &at.content {
-                Content::Scalar(_) => None,
-                Content::List(items) => step.parse().ok().and_then(|n: usize| items.get(n)),
-                Content::Map(members) => members.get(step),
-            };
-            let Some(below) = below else { break };
+            let Some(below) = part(at, step) else { break };
             at = below;
         }
-        (source.first_line + at.place.0, at.place.1)
+        let (line, column) = at.place.unwrap_or_default();
+        (source.first_line + line, column)
     }
 
     /// Converts a position in the text at `path` into one in the file, if the text was written as a block, so that its lines appear unchanged
@@ -38,5 +36,20 @@ impl Document {
             wanted.iter().enumerate().all(|(n, w)| lines.get(top + n).is_some_and(|l| l.trim_end().ends_with(w.trim_end())));
         let indent = lines.get(begins)?.len().checked_sub(wanted.get(first)?.len())?;
         same.then(|| (self.source.first_line + top as u64 + line, indent as u64 + column))
+    }
+}
+
+/// The item with this index, or the value of this key, which `<<` may have added.
+fn part<'n>(node: &'n Node, step: &str) -> Option<&'n Node> {
+    let of_pair = |(key, value): &'n (Node, Node)| match (&key.content, &value.content) {
+        (_, Content::List(maps)) if is_merge_key(key) => maps.iter().find_map(|map| part(map, step)),
+        _ if is_merge_key(key) => part(value, step),
+        (Content::Text(name, _), _) if name == step => Some(value),
+        _ => None,
+    };
+    match &node.content {
+        Content::Text(..) => None,
+        Content::List(items) => items.get(step.parse::<usize>().ok()?),
+        Content::Map(pairs) => pairs.iter().rev().find_map(of_pair),
     }
 }

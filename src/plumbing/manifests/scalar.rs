@@ -1,15 +1,14 @@
 //! What `kubectl` takes a scalar for: YAML 1.1, as far as Go's `yaml.v2` implements it. `0400` is octal, and `yes` a boolean.
 
-use granit_parser::Tag;
+use guardian_policy::tree::Style;
 use serde_json::{Number, Value};
 
-/// Reads a scalar. `is_plain`: without quotes, and not a block.
-pub(super) fn read(text: &str, is_plain: bool, tag: Option<&Tag>) -> Result<Value, &'static str> {
-    let tag = tag.map(|tag| tag.suffix_in_namespace("tag:yaml.org,2002:").unwrap_or_default());
-    match tag.as_deref() {
-        None if is_plain => plain(text),
+pub(super) fn read(text: String, style: &Style) -> Result<Value, &'static str> {
+    let tag = if let Style::Tagged(tag) = style { Some(tag.as_ref()) } else { None };
+    match tag {
+        None if *style == Style::Plain => plain(&text),
         Some("binary") => Err("write the text itself, or its Base64 form without !!binary"),
-        Some(wanted @ ("null" | "bool" | "int" | "float")) => match (wanted, plain(text)?) {
+        Some(wanted @ ("null" | "bool" | "int" | "float")) => match (wanted, plain(&text)?) {
             ("null", found @ Value::Null) | ("bool", found @ Value::Bool(_)) => Ok(found),
             ("int", Value::Number(number)) if number.is_i64() => Ok(number.into()),
             ("float", Value::Number(number)) => Ok(number.as_f64().into()),

@@ -9,19 +9,23 @@ use super::*;
 const SCALARS: &str = include_str!("../../../tests/kubectl/scalars.tsv");
 const FILES: &str = include_str!("../../../tests/kubectl/files.jsonl");
 
+fn read(name: &str, file: &[u8]) -> Result<Vec<Document>, ManifestError> {
+    documents(name, file, &mut Budget::default())
+}
+
 fn values(file: &[u8]) -> Result<Vec<Value>, ManifestError> {
-    Ok(documents("f", file)?.into_iter().map(|document| document.value.into_json()).collect())
+    Ok(read("f", file)?.into_iter().map(|document| document.value.into_json()).collect())
 }
 
 fn of_text(text: &str) -> Vec<Document> {
-    documents("f", text.as_bytes()).expect("is YAML")
+    read("f", text.as_bytes()).expect("is YAML")
 }
 
 #[test]
 fn a_wrong_type_is_refused_with_its_place() {
     let set = "kind: Namespace\n---\napiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: db}\nspec:\n  replicas: \"1\"\n";
     let file = tempfile::NamedTempFile::new().expect("a file");
-    let read = |text: &str| fs::write(&file, text).map(|()| read(&[file.path().to_owned()])).expect("written");
+    let read = |text: &str| fs::write(&file, text).map(|()| super::read(&[file.path().to_owned()])).expect("written");
     let said = read(set).expect_err("a string").to_string();
     assert!(said.contains(":7:13: StatefulSet db: spec.replicas is a string"), "{said}");
     assert_eq!(read(&set.replace('"', "")).expect("a number").len(), 2);
@@ -102,10 +106,11 @@ fn documents_keep_their_text_with_comments_and_blank_lines() {
 
 #[test]
 fn positions_count_from_the_beginning_of_the_file() {
-    let read = of_text("%YAML 1.2\n---\na: 1\n---\t# two\nb: 2\n...\n--- {c: 3}\n---\n{\"d\": 4}\n{\n \"e\": 5}\n");
-    let lines: Vec<_> = ["a", "b", "c", "d", "e"].iter().zip(&read).map(|(key, d)| d.place(&[(*key).to_owned()]).0).collect();
+    let documents = of_text("%YAML 1.2\n---\na: 1\n---\t# two\nb: 2\n...\n--- {c: 3}\n---\n{\"d\": 4}\n{\n \"e\": 5}\n");
+    let lines: Vec<_> =
+        ["a", "b", "c", "d", "e"].iter().zip(&documents).map(|(key, d)| d.place(&[(*key).to_owned()]).0).collect();
     assert_eq!(lines, [3, 5, 7, 9, 11]);
-    let error = documents("f.yaml", b"a: 1\n---\nb: [1,\nc: 2\n").expect_err("is not YAML");
+    let error = read("f.yaml", b"a: 1\n---\nb: [1,\nc: 2\n").expect_err("is not YAML");
     assert_eq!(error.to_string(), "f.yaml:3:4: unclosed bracket '['");
 }
 
@@ -124,9 +129,9 @@ fn errors_say_what_to_do_with_the_file() {
         (b"# \xf6\na: 1\nb: |\n  gr\xf6\xdfer\n", "f:4:5: this is not UTF-8: save the file in this encoding"),
     ];
     for (text, expected) in cases {
-        assert_eq!(documents("f", text).expect_err("is refused").to_string(), expected);
+        assert_eq!(read("f", text).expect_err("is refused").to_string(), expected);
     }
-    let deep = documents("f", "- ".repeat(1000).as_bytes()).expect_err("is refused").to_string();
+    let deep = read("f", "- ".repeat(1000).as_bytes()).expect_err("is refused").to_string();
     assert!(deep.ends_with("this is nested too deeply"), "{deep}");
 }
 

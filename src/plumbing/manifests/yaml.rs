@@ -1,208 +1,66 @@
-//! Reads a YAML document as `kubectl` does, with the position of each value. What `kubectl` would drop or replace without a word is an error.
+//! Gives a YAML tree the meaning that `kubectl` gives it. What `kubectl` would drop or replace without a word is an error.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use granit_parser::{ErrorKind, Event, Parser, ScalarStyle, ScanError, Span, StrInput};
-use serde_json::Value;
+use guardian_policy::tree::{Content, Node, Problem, Style};
+use serde_json::{Map, Value};
 
 use super::scalar;
 
-/// Line and column, starting at 1.
-pub(super) type Position = (u64, u64);
-
-/// Maximum number of values that aliases may add to a document, so that a short text cannot fill the memory.
-const MAX_COPIED: usize = 500_000;
-
-/// A value with its position.
-#[derive(Clone, Debug)]
-pub(super) struct Node {
-    pub(super) place: Position,
-    pub(super) content: Content,
-}
-
-#[derive(Clone, Debug)]
-pub(super) enum Content {
-    Scalar(Value),
-    List(Vec<Node>),
-    Map(BTreeMap<String, Node>),
-}
-
-/// Why a text cannot be read, and where.
-#[derive(Debug)]
-pub(super) struct Problem {
-    pub(super) place: Position,
-    pub(super) message: String,
-}
-
-/// Reads the only document of `text`; `None` if there are only comments. If `damaged`, the text contains `U+FFFD` where the file was not readable.
-pub(super) fn read(text: &str, damaged: bool) -> Result<Option<Node>, Problem> {
-    let mut options = granit_parser::Options::default();
-    options.set_emit_comments(false);
-    let events = Parser::new_from_str_with_options(text, options);
-    let mut reader = Reader { text, damaged, events, anchors: BTreeMap::new(), copied: 0 };
-    let mut document = None;
-    loop {
-        match reader.next()? {
-            (Event::StreamEnd { .. }, _) => return Ok(document),
-            (Event::DocumentStart { .. }, span) if document.is_some() => {
-                return Err(problem(&span, "kubectl reads nothing from here on: write --- in a line of its own before it"));
-            }
-            (Event::StreamStart { .. } | Event::DocumentStart { .. } | Event::DocumentEnd { .. }, _) => {}
-            (event, span) => document = Some(reader.node(event, &span)?),
+/// If `is_damaged`, the text contains `U+FFFD` where the file was not readable. In a comment, that does no harm.
+pub(super) fn to_json(node: Node, is_damaged: bool) -> Result<Value, Problem> {
+    let place = node.place.unwrap_or_default();
+    match node.content {
+        Content::Text(text, _) if is_damaged && text.contains(char::REPLACEMENT_CHARACTER) => {
+            Err(Problem { place, message: NOT_UTF_8.to_owned() })
         }
+        Content::Text(text, style) => {
+            scalar::read(text, &style).map(scalar::sent).map_err(|message| Problem { place, message: message.to_owned() })
+        }
+        Content::List(items) => items.into_iter().map(|item| to_json(item, is_damaged)).collect(),
+        Content::Map(members) => object(members, is_damaged).map(Value::Object),
     }
 }
 
-struct Reader<'t> {
-    text: &'t str,
-    damaged: bool,
-    events: Parser<'t, StrInput<'t>>,
-    anchors: BTreeMap<usize, Node>,
-    copied: usize,
+pub(super) const NOT_UTF_8: &str = "this is not UTF-8: save the file in this encoding";
+
+pub(super) fn is_merge_key(key: &Node) -> bool {
+    matches!(&key.content, Content::Text(text, Style::Plain) if text == "<<")
 }
 
-impl<'t> Reader<'t> {
-    fn next(&mut self) -> Result<(Event<'t>, Span), Problem> {
-        let event = self.events.next_event().ok_or_else(|| problem(&Span::default(), "the text ends too early"))?;
-        event.map_err(|error| syntax(&error))
-    }
-
-    /// The value that begins with this event.
-    fn node(&mut self, event: Event<'t>, span: &Span) -> Result<Node, Problem> {
-        let (content, anchor) = match event {
-            Event::Scalar { value: text, style, anchor_id: anchor, tag, .. } => {
-                self.check(&text, span)?;
-                let is_plain = matches!(style, ScalarStyle::Plain { .. });
-                let scalar = scalar::read(&text, is_plain, tag.as_deref()).map_err(|message| problem(span, message))?;
-                (Content::Scalar(scalar), anchor)
-            }
-            Event::SequenceStart { anchor_id: anchor, .. } => (Content::List(self.list()?), anchor),
-            Event::MappingStart { anchor_id: anchor, .. } => (Content::Map(self.map()?), anchor),
-            Event::Alias { anchor_id: anchor, .. } => (self.copy(anchor, span)?, 0),
-            _ => return Err(problem(span, "the text ends too early")),
-        };
-        let node = Node { place: place(span), content };
-        if anchor != 0 {
-            self.anchors.insert(anchor, node.clone());
+fn object(pairs: Vec<(Node, Node)>, is_damaged: bool) -> Result<Map<String, Value>, Problem> {
+    let mut members = Map::new();
+    let mut merged = BTreeSet::new();
+    for (key, value) in pairs {
+        let place = key.place.unwrap_or_default();
+        let problem = |message: &str| Problem { place, message: message.to_owned() };
+        if is_merge_key(&key) {
+            let more = to_merge(to_json(value, is_damaged)?).ok_or_else(|| problem("<< needs a mapping, or a list of them"))?;
+            merged.extend(more.keys().cloned());
+            members.extend(more);
+            continue;
         }
-        Ok(node)
-    }
-
-    fn list(&mut self) -> Result<Vec<Node>, Problem> {
-        let mut items = Vec::new();
-        loop {
-            match self.next()? {
-                (Event::SequenceEnd { .. }, _) => return Ok(items),
-                (event, span) => items.push(self.node(event, &span)?),
-            }
+        let Content::Text(text, style) = key.content else { return Err(problem("a key must be a text")) };
+        if is_damaged && text.contains(char::REPLACEMENT_CHARACTER) {
+            return Err(problem(NOT_UTF_8));
         }
-    }
-
-    fn map(&mut self) -> Result<BTreeMap<String, Node>, Problem> {
-        let mut members = BTreeMap::new();
-        let mut merged = BTreeSet::new();
-        loop {
-            let (event, span) = self.next()?;
-            let merges = match &event {
-                Event::MappingEnd { .. } => return Ok(members),
-                Event::Scalar { value: text, style: ScalarStyle::Plain { .. }, .. } => text == "<<",
-                _ => false,
-            };
-            let key = self.node(event, &span)?;
-            let (event, value) = self.next()?;
-            let value = self.node(event, &value)?;
-            if merges {
-                for (key, value) in
-                    to_merge(value.content).ok_or_else(|| problem(&span, "<< needs a mapping, or a list of them"))?
-                {
-                    merged.insert(key.clone());
-                    members.insert(key, value);
-                }
-                continue;
-            }
-            let Content::Scalar(key) = key.content else { return Err(problem(&span, "a key must be a text")) };
-            let key =
-                scalar::key(key).ok_or_else(|| problem(&span, "this key is empty: write \"\" if you mean an empty text"))?;
-            if members.contains_key(&key) && !merged.remove(&key) {
-                let message = format!("the key {key} appears twice: remove one, or write --- between two documents");
-                return Err(problem(&span, message));
-            }
-            members.insert(key, value);
+        let key = scalar::key(scalar::read(text, &style).map_err(problem)?);
+        let key = key.ok_or_else(|| problem("this key is empty: write \"\" if you mean an empty text"))?;
+        if members.contains_key(&key) && !merged.remove(&key) {
+            return Err(problem(&format!("the key {key} appears twice: remove one, or write --- between two documents")));
         }
+        members.insert(key, to_json(value, is_damaged)?);
     }
-
-    /// What an alias stands for.
-    fn copy(&mut self, anchor: usize, span: &Span) -> Result<Content, Problem> {
-        let node = self.anchors.get(&anchor).ok_or_else(|| problem(span, "this alias stands in the value that it refers to"))?;
-        self.copied += node.size();
-        if self.copied > MAX_COPIED { Err(problem(span, "there are too many aliases")) } else { Ok(node.content.clone()) }
-    }
-
-    /// Refuses a value that could not be decoded. In a comment, it does no harm.
-    fn check(&self, text: &str, span: &Span) -> Result<(), Problem> {
-        if !self.damaged || !text.contains(char::REPLACEMENT_CHARACTER) {
-            return Ok(());
-        }
-        let start = span.start.byte_offset().unwrap_or_default();
-        let at = self.text.get(start..).and_then(|rest| rest.find(char::REPLACEMENT_CHARACTER)).map_or(start, |at| start + at);
-        let before = self.text.get(..at).unwrap_or_default();
-        let (line, column) = before.split('\n').fold((0, 1), |(line, _), text| (line + 1, text.chars().count() as u64 + 1));
-        Err(Problem { place: (line, column), message: "this is not UTF-8: save the file in this encoding".to_owned() })
-    }
+    Ok(members)
 }
 
-impl Node {
-    /// The number of values in it.
-    fn size(&self) -> usize {
-        1 + match &self.content {
-            Content::Scalar(_) => 0,
-            Content::List(items) => items.iter().map(Self::size).sum(),
-            Content::Map(members) => members.values().map(Self::size).sum(),
-        }
+/// The members that `<<` adds. The first mapping of a list counts most.
+fn to_merge(value: Value) -> Option<Map<String, Value>> {
+    let maps = if let Value::Array(items) = value { items } else { vec![value] };
+    let mut all = Map::new();
+    for map in maps.into_iter().rev() {
+        let Value::Object(members) = map else { return None };
+        all.extend(members);
     }
-}
-
-impl From<Node> for Value {
-    fn from(node: Node) -> Self {
-        match node.content {
-            Content::Scalar(scalar) => scalar::sent(scalar),
-            Content::List(items) => items.into_iter().map(Self::from).collect(),
-            Content::Map(members) => members.into_iter().map(|(key, value)| (key, Self::from(value))).collect(),
-        }
-    }
-}
-
-/// The members that `<<` adds, in the order in which they replace each other: the first mapping of a list counts most.
-fn to_merge(content: Content) -> Option<Vec<(String, Node)>> {
-    match content {
-        Content::Map(members) => Some(members.into_iter().collect()),
-        Content::List(items) => {
-            let maps = items.into_iter().rev().map(|item| match item.content {
-                Content::Map(members) => Some(members),
-                _ => None,
-            });
-            Some(maps.collect::<Option<Vec<_>>>()?.into_iter().flatten().collect())
-        }
-        Content::Scalar(_) => None,
-    }
-}
-
-fn place(span: &Span) -> Position {
-    (span.start.line() as u64, span.start.col() as u64 + 1)
-}
-
-fn problem(span: &Span, message: impl Into<String>) -> Problem {
-    Problem { place: place(span), message: message.into() }
-}
-
-fn syntax(error: &ScanError) -> Problem {
-    let message = match error.kind() {
-        ErrorKind::RecursionLimitExceeded => "this is nested too deeply".to_owned(),
-        ErrorKind::UnknownAnchor => "there is no anchor with this name before it".to_owned(),
-        ErrorKind::TabNotAllowed | ErrorKind::TabInBlockIndentation | ErrorKind::TabInIndentation => {
-            "indent with spaces, not with tabs".to_owned()
-        }
-        other => other.to_string(),
-    };
-    Problem { place: (error.marker().line() as u64, error.marker().col() as u64 + 1), message }
+    Some(all)
 }

@@ -8,21 +8,19 @@ use std::{fs, io};
 use guardian_backup::copy::first_look::{self, ANSWER_FILE, Content, IGNORED, LookingPod};
 use guardian_backup::exchange::migration::{StartFailure, start_failure};
 use guardian_backup::jobs::Limits;
-use guardian_objects::{Object, Pod, Refusal, named, names};
-use kube::api::{ListParams, PostParams};
-use serde_json::json;
+use guardian_objects::{Pod, named, names};
+use kube::api::ListParams;
 use tokio::time::Instant;
 
-use crate::plumbing::cluster::{Cluster, call};
+use crate::plumbing::cluster::Cluster;
 use crate::plumbing::failure::Failure;
+use crate::plumbing::helper_pod::{HelperPod, USUAL_START};
 use crate::plumbing::messages::printable;
 use crate::plumbing::wait::{Found, Wait};
 
 const OFTEN: Duration = Duration::from_millis(500);
-/// How long Kubernetes may take to create a ServiceAccount, or to end a pod.
+/// How long Kubernetes may take to end a pod.
 const SOON: Wait = Wait::within(Duration::from_mins(2)).every(OFTEN);
-/// For this long, the scheduler's complaints only say that a volume is still being created.
-const USUAL_START: Duration = Duration::from_secs(30);
 
 /// What each PVC has, or why that is unknown.
 type Contents = BTreeMap<String, Result<Content, String>>;
@@ -42,16 +40,6 @@ pub(super) struct Pods<'a> {
     pub(super) name: &'a str,
 }
 
-/// The object as the API server would store it.
-pub(super) async fn admitted(cluster: &Cluster, namespace: &str, object: &Object) -> Result<Object, Failure> {
-    let api = cluster.api_of(namespace, object);
-    let dry_run = PostParams { dry_run: true, ..PostParams::default() };
-    let what = format!("create the {} {}", object.kind(), object.name());
-    let wanted = serde_json::from_value(object.as_json().clone())?;
-    let stored = call(what, api.create(&dry_run, &wanted)).await?;
-    Ok(Object::from_json(json!(stored)))
-}
-
 impl Pods<'_> {
     /// Returns the pods with resources that the namespace accepts. It fails before any PVC exists that nothing could look into.
     pub(super) async fn admit(&self, pods: &[LookingPod]) -> Result<Vec<LookingPod>, Failure> {
@@ -63,25 +51,16 @@ impl Pods<'_> {
         Ok(accepted)
     }
 
-    /// A full quota accepts only a pod that takes nothing, and a LimitRange may refuse that one.
     async fn with_accepted_limits(&self, pod: &LookingPod) -> Result<LookingPod, Failure> {
-        let Err(refusal) = self.try_out(pod).await else { return Ok(pod.clone()) };
-        for limits in [Some(Limits::NOTHING), Some(Limits::SMALL), None] {
-            let resized = LookingPod { limits, ..pod.clone() };
-            if refusal.code().is_some() && self.try_out(&resized).await.is_ok() {
-                return Ok(resized);
-            }
-        }
-        Err(refusal)
+        let name = names::copies::looking_pod(self.name, 0);
+        let sizes = [pod.limits, Some(Limits::NOTHING), Some(Limits::SMALL), None];
+        let manifests = sizes.map(|limits| LookingPod { limits, ..pod.clone() }.manifest(&name));
+        let accepted = self.pod(&name).admit(&manifests.each_ref().map(|manifest| &**manifest)).await?;
+        Ok(LookingPod { limits: sizes.into_iter().nth(accepted).flatten(), ..pod.clone() })
     }
 
-    async fn try_out(&self, pod: &LookingPod) -> Result<(), Failure> {
-        let manifest = pod.manifest(&names::copies::looking_pod(self.name, 0));
-        let attempt = async || match admitted(self.cluster, self.namespace, &manifest).await {
-            Err(error) if error.refusal() == Some(Refusal::ServiceAccount) => Ok(Found::Pending(error.to_string())),
-            answer => answer.map(|_| Found::Done(())),
-        };
-        SOON.poll(|_| (), attempt).await?.or_fail(|why| why)
+    const fn pod<'p>(&'p self, name: &'p str) -> HelperPod<'p> {
+        HelperPod { cluster: self.cluster, namespace: self.namespace, name }
     }
 
     /// Runs the pods. One that cannot tell gets another attempt with the guardian's image, or in the group 0.
@@ -124,13 +103,7 @@ impl Pods<'_> {
     async fn run(&self, pods: &[LookingPod], within: Duration) -> Result<Vec<Outcome>, Failure> {
         let names: Vec<String> = (0..pods.len()).map(|number| names::copies::looking_pod(self.name, number)).collect();
         for (pod, name) in pods.iter().zip(&names) {
-            match self.cluster.create(self.namespace, &pod.manifest(name)).await {
-                Err(error) if error.refusal() == Some(Refusal::Quota) => {
-                    let small = pod.clone().without_requests();
-                    self.cluster.create(self.namespace, &small.manifest(name)).await.map_err(|_| error)?;
-                }
-                created => created?,
-            }
+            self.pod(name).create(&[&pod.manifest(name), &pod.clone().without_requests().manifest(name)]).await?;
         }
         let began = Instant::now();
         let mut outcomes = Vec::new();

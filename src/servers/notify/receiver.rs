@@ -76,8 +76,9 @@ impl Receiver {
     }
 
     fn read(&self, key: &str) -> Option<String> {
-        let text = std::fs::read_to_string(self.secret.join(key)).ok()?;
-        Some(text.trim_start_matches('\u{feff}').trim().to_owned()).filter(|value| !value.is_empty())
+        let bytes = std::fs::read(self.secret.join(key)).ok()?;
+        let (text, ..) = encoding_rs::UTF_8.decode(&bytes);
+        Some(text.trim().to_owned()).filter(|value| !value.is_empty())
     }
 
     async fn send(&self, key: &str, method: Method, body: Body) -> Result<(), Refusal> {

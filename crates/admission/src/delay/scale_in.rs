@@ -3,6 +3,10 @@
 //!
 //! The hook is `leave` if some replicas stay. A scale-in to zero is a shutdown, with a hook of that name: no member leaves the cluster.
 
+use crate::editor;
+use crate::stateful_set;
+use json_patch::Patch;
+use serde_json::json;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -11,14 +15,12 @@ use guardian_policy::Policy;
 
 use crate::facts::{ClusterFacts, StoredObject};
 use crate::managers::keeps_managers;
-use crate::patch::Patch;
 use crate::review::Review;
-use crate::stateful_set::StatefulSet;
-use crate::tree::View;
 use crate::verdict::{Decision, Question, Reason, ScaleIn, Verdict};
 use crate::{guard, scaling};
+use guardian_objects::StatefulSet;
 
-const REPLICAS: &str = "/spec/replicas";
+const REPLICAS: &[&str] = &["spec", "replicas"];
 /// The user of HorizontalPodAutoscalers, with and without the controller manager's flag `--use-service-account-credentials`.
 const AUTOSCALERS: [&str; 2] = ["system:serviceaccount:kube-system:horizontal-pod-autoscaler", "system:kube-controller-manager"];
 
@@ -36,40 +38,42 @@ pub(crate) fn judge(review: &Review<'_>, facts: &ClusterFacts) -> Verdict {
         Err(unknown) => return *unknown,
     };
     let mut verdict = Verdict::untouched(Reason::NothingToGuard);
-    let scaling = Scaling { name, uid: &old.uid(), from: old.scale(), to: new.scale(), annotations: &set.annotations };
+    let scaling = Scaling {
+        name,
+        uid: &old.uid(),
+        from: stateful_set::of_scale(old),
+        to: stateful_set::of_scale(new),
+        annotations: &set.annotations,
+    };
     scaling.decide(set, review, facts, &mut verdict);
     verdict
 }
 
 /// Adds to the verdict about an update of a StatefulSet what follows from its replicas.
-pub(crate) fn of_set(
-    review: &Review<'_>,
-    old: StatefulSet<'_>,
-    new: StatefulSet<'_>,
-    facts: &ClusterFacts,
-    verdict: &mut Verdict,
-) {
-    let (from, to) = (old.replicas(), new.replicas());
+pub(crate) fn of_set(review: &Review<'_>, old: &StatefulSet, new: &StatefulSet, facts: &ClusterFacts, verdict: &mut Verdict) {
+    let (from, to) = (i64::from(old.replicas()), i64::from(new.replicas()));
     let shuts_down = to == 0 && from > 0;
     let policies = facts.policies.get(review.namespace.as_ref());
     if !shuts_down && !policies.is_some_and(|policies| policies.values().any(|policy| delays(policy))) {
         return;
     }
-    if from == to && !new.applies_replicas(old, to) && !new.is_applied_with_replicas(review.request("options")) {
+    if from == to
+        && !stateful_set::applies_replicas(new, old, to)
+        && !stateful_set::is_applied_with_replicas(new, review.options.field_manager.as_deref())
+    {
         return;
     }
-    let (name, uid, annotations) = (new.name(), old.uid(), new.known().annotations);
+    let (name, uid, annotations) = (new.name(), old.uid(), new.annotations());
     let scaling = Scaling { name: &name, uid: &uid, from, to, annotations: &annotations };
     let is_template_new = !matches!(verdict.reason, Reason::TemplateUnchanged | Reason::Restored);
-    let whole = || review.parsed::<guardian_objects::StatefulSet>("object").ok().flatten();
     scaling.decide(
-        &StoredObject { whole: shuts_down.then(whole).flatten().map(Arc::new), ..old.known() },
+        &StoredObject { whole: shuts_down.then(|| Arc::new(new.clone())), ..stateful_set::stored_object(old) },
         review,
         facts,
         verdict,
     );
     // The API server refuses such an update, but only after this webhook: no member may leave because of it.
-    verdict.scale_in = verdict.scale_in.take().filter(|_| new.keeps_fixed_fields(old));
+    verdict.scale_in = verdict.scale_in.take().filter(|_| stateful_set::keeps_fixed_fields(new, old));
     // The guard denies another first ordinal.
     verdict.scale_in = verdict
         .scale_in
@@ -154,7 +158,7 @@ impl Scaling<'_> {
         // if the autoscaler has asked again.
         let next = if to > 0 && AUTOSCALERS.contains(&review.user.as_ref()) { from - 1 } else { to };
         verdict.scale_in = record(Some(next), verdict.patch.clone());
-        verdict.patch.add((REPLICAS, &[]), View::Text(&from.to_string()));
+        verdict.patch.0.push(editor::add(REPLICAS, json!(from)));
         verdict.changes.push("replicas");
         if verdict.decision == Decision::Allowed {
             let reason = if to > 0 { Reason::MembersLeave } else { Reason::ShutsDown };

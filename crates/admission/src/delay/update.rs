@@ -3,12 +3,13 @@
 //! The StatefulSet stays as its owner wrote it, so `kubectl rollout` and GitOps tools see an ordinary rolling update. Once the controller
 //! has labelled a ready pod, an admission policy denies its deletion without the webhook.
 
+use crate::stateful_set;
+use crate::stateful_set::template_of;
 use guardian_objects::names;
 use guardian_policy::Labels;
 use jiff::Timestamp;
 
 use crate::facts::ClusterFacts;
-use crate::json::Json;
 use crate::review::{Review, Verb};
 use crate::verdict::{Decision, Question, Reason, Verdict};
 
@@ -21,12 +22,12 @@ pub(crate) fn judge(review: &Review<'_>, facts: &ClusterFacts, now: Timestamp) -
         return Verdict::untouched(Reason::Exempt);
     }
     let Ok(Some(pod)) = review.old_object() else { return Verdict::untouched(Reason::Unreadable) };
-    if pod.labels().value_of(names::GUARDED).is_none_or(|guarded| guarded != "true") {
+    if pod.labels_as_written().value_of(names::GUARDED).is_none_or(|guarded| guarded != "true") {
         return Verdict::untouched(Reason::NotGuarded);
     }
     // One that has ended is only replaced by another of the same kind.
-    let phase = pod.at(&["status", "phase"]).and_then(Json::as_str).unwrap_or_default();
-    if pod.is_terminating() || matches!(phase.as_ref(), "Failed" | "Succeeded") {
+    let phase = guardian_objects::Pod::from_json_ref(pod.as_json()).phase();
+    if pod.is_deleted() || matches!(phase, "Failed" | "Succeeded") {
         return Verdict::untouched(Reason::Exempt);
     }
     let name = review.name.as_ref();
@@ -82,14 +83,20 @@ pub(crate) fn warn_of_delay(review: &Review<'_>, facts: &ClusterFacts, now: Time
 
 fn delay(review: &Review<'_>, facts: &ClusterFacts, now: Timestamp) -> Option<String> {
     let (old, new) = (review.old_set().ok()??, review.set().ok()??);
-    let is_changed = old.template().map(Json::text) != new.template().map(Json::text);
-    if review.verb != Verb::Update || !is_changed || old.is_terminating() || new.replicas() == 0 || !new.known().guarded {
+    let is_changed = template_of(old) != template_of(new);
+    if review.verb != Verb::Update
+        || !is_changed
+        || old.is_deleted()
+        || new.replicas() == 0
+        || !stateful_set::stored_object(new).guarded
+    {
         return None;
     }
-    let (policy, _others) = facts.choose(&review.namespace, &new.name(), &new.labels(), &new.annotations())?;
+    let (policy, _others) =
+        facts.choose(&review.namespace, new.name(), &new.labels_as_written(), &new.annotations_as_written())?;
     let settings = policy.update.as_ref()?;
     let (namespace, set) = (review.namespace.as_ref(), new.name());
-    if let Some(waits) = settings.waits(new.is_updated_on_delete(), now) {
+    if let Some(waits) = settings.waits(new.strategy_type() == "OnDelete", now) {
         return Some(waits.warning(namespace, &set));
     }
     let away = new.replicas().checked_sub(old.ready_replicas()).filter(|away| *away > 0)?;

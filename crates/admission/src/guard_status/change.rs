@@ -59,10 +59,9 @@ pub(super) fn are_for_another_template(changes: &[Change]) -> bool {
 /// The changes that `patch` makes to `object`, in order. Parents that are created for a member are reported with the member.
 #[expect(clippy::disallowed_methods, reason = "the webhook's patch names its fields by pointers")]
 pub(super) fn changes(object: &Value, patch: &Patch, policy: Option<&Policy>) -> Result<Vec<Change>, GuardStatusError> {
-    let operations: json_patch::Patch = serde_json::from_str(patch.json())?;
     let mut object = object.clone();
     let mut changes = Vec::new();
-    for operation in operations.0 {
+    for operation in patch.0.clone() {
         let path = operation.path().as_str();
         let before = object.pointer(path).cloned().unwrap_or_default();
         let (before, after) = match &operation {

@@ -173,7 +173,7 @@ fn an_edit_that_concerns_only_the_controller_waits_for_nothing() {
         let edited = with_policies(&[("p", &format!("{more}\n{STOP}"))]);
         let guard = stored(&guarded, &edited);
         assert_eq!((guard.state, guard.next.as_slice(), &guard.after), (State::Guarded, &[][..], &guarded), "{more}");
-        assert_eq!(guard.record.map(|record| record.revision.into_owned()), guard.policy.map(|(_, revision)| revision));
+        assert_eq!(guard.record.map(|record| record.revision), guard.policy.map(|(_, revision)| revision));
 
         let upgraded = of_stored(&guarded, NAMESPACE, &edited, &settings("guardian:2")).unwrap();
         assert_eq!(upgraded.state, State::Pending);
@@ -210,7 +210,7 @@ fn what_is_ejected_leaves_the_set_as_its_owner_wrote_it() {
     let own = StatefulSet::from_json(own);
     let guarded = of_new(&own, NAMESPACE, &cluster, &settings("guardian:1")).unwrap().after;
     assert_ne!(guarded, own);
-    let patch: json_patch::Patch = serde_json::from_str(eject(&guarded).json()).unwrap();
+    let patch: json_patch::Patch = serde_json::from_value(json!(eject(&guarded))).unwrap();
     let mut ejected = guarded.into_json();
     json_patch::patch(&mut ejected, &patch).unwrap();
     assert_eq!(own, ejected);

@@ -11,10 +11,10 @@ use super::draft::Context;
 pub(super) fn change(cx: &Context<'_>, installed: &mut Installed) {
     let hook = cx.policy.hooks.init.as_ref().filter(|hook| hook.mentions(&[ALLOW_DATA_CHANGE_VARIABLE, DATA_FOLDER_VARIABLE]));
     let Some((hook, in_pod)) = hook.zip(installed.hooks.get_mut("init")) else { return };
-    let container = Container::from_json(cx.container(Some(hook)).value());
+    let container = Container::from_json_ref(cx.container(Some(hook)));
     let allowed = cx.allowance.allows(container.image_tag()).then(|| "true".to_owned());
     for (name, value) in
-        [(ALLOW_DATA_CHANGE_VARIABLE, allowed), (DATA_FOLDER_VARIABLE, guardian_recognition::named_folder(&container))]
+        [(ALLOW_DATA_CHANGE_VARIABLE, allowed), (DATA_FOLDER_VARIABLE, guardian_recognition::named_folder(container))]
     {
         in_pod.env.insert(name.to_owned(), value.unwrap_or_default());
     }
@@ -25,7 +25,5 @@ pub(super) fn used_allowance(cx: &Context<'_>) -> Option<String> {
     if !cx.allowance.is_present() {
         return None;
     }
-    let containers: Vec<Container> =
-        items(cx.template, "containers").map(|container| Container::from_json(container.value())).collect();
-    cx.allowance.used_by(containers.iter().map(Container::image_tag))
+    cx.allowance.used_by(items(cx.template, "containers").map(Container::from_json_ref).map(Container::image_tag))
 }

@@ -1,10 +1,11 @@
 //! `terminationGracePeriodSeconds`: long enough for everything that runs when a pod stops, because it includes the preStop handler.
 
+use crate::stateful_set;
 use guardian_hook::protocol::{Chained, Installed};
 use guardian_policy::{Hooks, MAX_GRACE, STOP_TIME};
+use serde_json::json;
 
 use super::super::record::{DEFAULT_GRACE, GRACE, ScalarPath};
-use super::super::tree::{Tree, View};
 use super::draft::{Context, Draft};
 use super::pre_stop;
 
@@ -20,12 +21,12 @@ pub fn stop_seconds(hooks: &Hooks, own_sleep: u64) -> u64 {
 
 /// Raises the grace period to [`stop_seconds`], and for a command of the user's own by the time that it had before; at most to [`MAX_GRACE`].
 /// Never lowers it.
-pub(super) fn change<'a>(cx: &Context<'a>, installed: &Installed, draft: &mut Draft<'a>) {
+pub(super) fn change<'a>(cx: &Context<'a>, installed: &Installed, draft: &mut Draft) {
     if !draft.changes.contains(&pre_stop::CHANGE) {
         return;
     }
     let was = cx.was(&["spec", GRACE]);
-    let current = was.view().as_text().and_then(|seconds| seconds.parse().ok()).unwrap_or(DEFAULT_GRACE);
+    let current = was.as_u64().unwrap_or(DEFAULT_GRACE);
     let (sleep, command) = match &installed.chained {
         None => (0, 0),
         Some(Chained::Exec(_)) => (0, current),
@@ -38,8 +39,7 @@ pub(super) fn change<'a>(cx: &Context<'a>, installed: &Installed, draft: &mut Dr
         return;
     }
     // A manifest may also state what the guardian has written: it is then not in the user's part.
-    let is_stated =
-        || cx.set.template().and_then(|all| View::Original(all).at(&["spec", GRACE])) == Some(was.view()) && cx.set.states(GRACE);
+    let is_stated = || cx.set.pod_spec().as_json().get(GRACE) == Some(&was) && stateful_set::states(cx.set, GRACE);
     if (current != DEFAULT_GRACE || is_stated()) && !cx.policy.protect.overrides {
         // Whether the value allows for both the hook and a command of the user's own is unknown. It does not if that has less time than the hook. A value
         // that is as high as the warning says gives it as much, so there is no further warning.
@@ -55,5 +55,5 @@ pub(super) fn change<'a>(cx: &Context<'a>, installed: &Installed, draft: &mut Dr
     if known > needed {
         draft.warn(format!("{GRACE} is set to the maximum of {needed}, but stopping the pod may take {known} s"));
     }
-    draft.write(ScalarPath::Spec(GRACE.into()), was, Tree::text(needed.to_string()), GRACE);
+    draft.write(ScalarPath::Spec(GRACE.into()), was, json!(needed), GRACE);
 }

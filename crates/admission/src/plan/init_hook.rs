@@ -1,6 +1,8 @@
 //! `guardian-init-hook`: runs the policy's `init` hook with the application's image, environment and volumes, and waits there until the pod may start.
 
-use std::borrow::Cow;
+use serde::Serialize;
+use serde_json::Value;
+use serde_json::{Map, json};
 use std::path::Path;
 use std::time::Duration;
 
@@ -9,8 +11,7 @@ use guardian_objects::names;
 
 use super::super::digest::{self, digest};
 use super::super::template::{is_named, items, list};
-use super::super::tree::View;
-use super::draft::{Context, Draft, InitContainer, MOUNT, resources};
+use super::draft::{Context, Draft, InitContainer, mount, resources};
 
 /// How long a pod without data waits for the controller. That outlasts the loss of the controller's node, and still ends if the guardian is gone.
 const EMPTY_WAIT: Duration = Duration::from_mins(5);
@@ -19,42 +20,45 @@ const EMPTY_WAIT: Duration = Duration::from_mins(5);
 const COPIED: [&str; 7] = ["image", "imagePullPolicy", "env", "envFrom", "workingDir", "securityContext", "volumeDevices"];
 
 /// Adds the init container if the policy has an `init`, `position` or `failover` hook. `place` of the user's init containers run before it.
-pub(super) fn change(cx: &Context<'_>, place: usize, draft: &mut Draft<'_>) -> Result<(), String> {
-    let Some(hook) = cx.policy.init_container_hook() else { return Ok(()) };
+pub(super) fn change(cx: &Context<'_>, place: usize, draft: &mut Draft) {
+    let Some(hook) = cx.policy.init_container_hook() else { return };
     let application = Some(cx.container(Some(hook))).filter(|found| !found.is_null()).unwrap_or_else(|| cx.container(None));
-    let mut command = match cx.policy.hooks.start_wait() {
+    let wait = match cx.policy.hooks.start_wait() {
         Duration::ZERO if cx.policy.role.is_some() && hook.mentions(&[EXIT_IF_EMPTY]) => {
-            format!(r#"init","{IF_EMPTY}","{}s"#, EMPTY_WAIT.as_secs())
+            Some((IF_EMPTY, format!("{}s", EMPTY_WAIT.as_secs())))
         }
-        Duration::ZERO => "init".to_owned(),
-        Duration::MAX => format!(r#"init","--wait","{FOREVER}"#),
-        wait if wait.subsec_nanos() == 0 => format!(r#"init","--wait","{}s"#, wait.as_secs()),
-        wait => format!(r#"init","--wait","{}ms"#, wait.as_millis()),
+        Duration::ZERO => None,
+        Duration::MAX => Some(("--wait", FOREVER.to_owned())),
+        wait if wait.subsec_nanos() == 0 => Some(("--wait", format!("{}s", wait.as_secs()))),
+        wait => Some(("--wait", format!("{}ms", wait.as_millis()))),
     };
-    if cx.policy.has_failover_gate() {
-        command.extend([r#"",""#, GATE]);
+    let mut command = vec![names::RUNNER, "init"];
+    if let Some((flag, time)) = &wait {
+        command.extend([*flag, time]);
     }
-    let mounts = mounts(cx, place, application);
-    draft.init_containers.push(like(application, mounts, names::INIT_HOOK, &command, &resources(application), "")?);
+    if cx.policy.has_failover_gate() {
+        command.push(GATE);
+    }
+    let own = OwnFields::new(names::INIT_HOOK, &command, resources(application));
+    draft.init_containers.push(like(application, mounts(cx, place, application), &own));
     draft.changes.push(names::INIT_HOOK);
-    Ok(())
 }
 
 /// The application's mounts that a container can have before the user's init container number `place` runs.
-pub(super) fn mounts<'a>(cx: &Context<'a>, place: usize, application: View<'a>) -> impl Iterator<Item = View<'a>> {
+pub(super) fn mounts<'a>(cx: &Context<'a>, place: usize, application: &'a Value) -> impl Iterator<Item = &'a Value> {
     let template = cx.template;
     list(application, "volumeMounts").filter(move |mount| !is_written_later(template, place, *mount))
 }
 
 /// Whether the mount shows a file or directory that one of the user's init containers has yet to write. The kubelet would create a directory of its name,
 /// which that container does not expect. `/tmp` is a directory in any case, and commands may need it.
-fn is_written_later(template: View<'_>, place: usize, mount: View<'_>) -> bool {
+fn is_written_later(template: &Value, place: usize, mount: &Value) -> bool {
     let Some(path) = sub_path(mount) else { return false };
-    let text = |field| mount.get(field).and_then(View::as_str).unwrap_or_default();
+    let text = |field| mount.get(field).and_then(Value::as_str).unwrap_or_default();
     let volume = text("name");
-    let is_above = |other: View<'_>| {
+    let is_above = |other: &Value| {
         let above = sub_path(other).unwrap_or_default();
-        is_named(other, &volume) && *above != *path && Path::new(&*path).starts_with(&*above)
+        is_named(other, &volume) && above != path && Path::new(path).starts_with(above)
     };
     let mut inits = items(template, "initContainers");
     // The first one that can write there does: the others change what they find.
@@ -65,50 +69,54 @@ fn is_written_later(template: View<'_>, place: usize, mount: View<'_>) -> bool {
 }
 
 /// The part of the volume that is mounted; `None` if it is all of it.
-fn sub_path(mount: View<'_>) -> Option<Cow<'_, str>> {
+fn sub_path(mount: &Value) -> Option<&str> {
     let path = mount.get("subPath").or_else(|| mount.get("subPathExpr"))?.as_str()?;
     Some(path).filter(|path| !path.is_empty())
 }
 
-/// A container that runs a command of the runner in the application's environment, with `mounts`. `more` are further members, each preceded by a comma.
-pub(super) fn like<'a>(
-    application: View<'a>,
-    mounts: impl Iterator<Item = View<'a>>,
+/// The fields of an init container that are not copied from the application. Stored templates have a digest of them in this order.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct OwnFields<'c> {
     name: &'static str,
-    command: &str,
-    resources: &str,
-    more: &str,
-) -> Result<InitContainer, String> {
-    let mut json = String::with_capacity(4 << 10);
-    json.extend([
-        r#"{"name":""#,
-        name,
-        r#"","command":[""#,
-        names::RUNNER,
-        r#"",""#,
-        command,
-        r#""],"resources":"#,
-        resources,
-        more,
-    ]);
-    json.push_str(r#","terminationMessagePath":"/dev/termination-log","terminationMessagePolicy":"File""#);
-    let mut all = digest::of_bytes(json.as_bytes());
-    let unreadable =
-        |field: &str| format!("not guarded: {field} cannot be copied to {name}: it is invalid, or nested too deeply");
-    for field in COPIED {
-        if let Some(value) = application.get(field) {
-            json.extend([",\"", field, "\":"]);
-            value.write(&mut json);
-            let value = digest(value).ok_or_else(|| unreadable(field))?;
-            all = digest::both(all, digest::both(digest::of_bytes(field.as_bytes()), value));
+    command: &'c [&'c str],
+    resources: Value,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) ports: Option<Value>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) restart_policy: Option<&'static str>,
+    termination_message_path: &'static str,
+    termination_message_policy: &'static str,
+}
+
+impl<'c> OwnFields<'c> {
+    pub(super) const fn new(name: &'static str, command: &'c [&'c str], resources: Value) -> Self {
+        Self {
+            name,
+            command,
+            resources,
+            ports: None,
+            restart_policy: None,
+            termination_message_path: "/dev/termination-log",
+            termination_message_policy: "File",
         }
     }
-    json.push_str(r#","volumeMounts":["#);
-    for mount in mounts {
-        mount.write(&mut json);
-        json.push(',');
-        all = digest::both(all, digest(mount).ok_or_else(|| unreadable("volumeMounts"))?);
+}
+
+/// A container that runs a command of the runner in the application's environment, with `mounts`.
+pub(super) fn like<'a>(application: &'a Value, mounts: impl Iterator<Item = &'a Value>, own: &OwnFields<'_>) -> InitContainer {
+    let text = serde_json::to_vec(own).unwrap_or_default();
+    let mut all = digest::of_bytes(text.strip_suffix(b"}").unwrap_or_default());
+    let mut fields = if let Value::Object(fields) = json!(own) { fields } else { Map::new() };
+    for field in COPIED {
+        if let Some(value) = application.get(field) {
+            fields.insert(field.to_owned(), value.clone());
+            all = digest::both(all, digest::both(digest::of_bytes(field.as_bytes()), digest(value)));
+        }
     }
-    json.extend([MOUNT, "]}"]);
-    Ok(InitContainer { name, json, digest: all })
+    let mut mounts = Vec::from_iter(mounts.cloned());
+    all = mounts.iter().fold(all, |all, mount| digest::both(all, digest(mount)));
+    mounts.push(mount());
+    fields.insert("volumeMounts".to_owned(), Value::Array(mounts));
+    InitContainer { name: own.name, container: Value::Object(fields), digest: all }
 }

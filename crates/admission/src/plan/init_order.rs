@@ -1,16 +1,15 @@
 //! The position of the guardian's init containers among the user's.
 
-use std::borrow::Cow;
+use serde_json::Value;
 
 use guardian_policy::InitOrder;
 
 use super::super::editor::PatchBuilder;
 use super::super::template::{self, is_named, items};
-use super::super::tree::{Tree, View};
 use super::draft::{Context, Draft, InitContainer};
 
 /// How many of the user's init containers come before the guardian's. If the one that the policy names is missing, it is 0, with a warning.
-pub(super) fn place(cx: &Context<'_>, draft: &mut Draft<'_>) -> usize {
+pub(super) fn place(cx: &Context<'_>, draft: &mut Draft) -> usize {
     let mut own = items(cx.template, "initContainers");
     let (name, after) = match &cx.policy.inject.init_order {
         InitOrder::First => return 0,
@@ -28,29 +27,29 @@ pub(super) fn place(cx: &Context<'_>, draft: &mut Draft<'_>) -> usize {
 }
 
 /// Puts `inits` into the list, in their order, after `place` other init containers. Those already in the right place are not moved.
-pub(super) fn write(editor: &mut PatchBuilder<'_>, inits: Vec<InitContainer>, place: usize) {
-    let wanted = |c: View<'_>| inits.iter().any(|init| is_named(c, init.name));
+pub(super) fn write(editor: &mut PatchBuilder, inits: Vec<InitContainer>, place: usize) {
+    let wanted = |c: &Value| inits.iter().any(|init| is_named(c, init.name));
     let mut others = 0;
     let mut stale = Vec::new();
     for container in items(editor.document(), "initContainers") {
         if !template::is_our_init(container) {
             others += 1;
         } else if !wanted(container) || others != place {
-            stale.extend(container.get("name").and_then(View::as_str).map(Cow::into_owned));
+            stale.extend(container.get("name").and_then(Value::as_str).map(str::to_owned));
         }
     }
-    let is_stale = |c: View<'_>| template::is_our_init(c) && stale.iter().any(|name| is_named(c, name));
+    let is_stale = |c: &Value| template::is_our_init(c) && stale.iter().any(|name| is_named(c, name));
     editor.drop_items(&["spec"], "initContainers", is_stale);
     let mut next = place;
-    for InitContainer { name, json, .. } in inits {
-        let is_it = |c: View<'_>| is_named(c, name);
+    for InitContainer { name, container, .. } in inits {
+        let is_it = |c: &Value| is_named(c, name);
         let mut at = items(editor.document(), "initContainers").position(is_it);
         if at.is_some_and(|at| at < next) {
             editor.drop_items(&["spec"], "initContainers", is_it);
             next -= 1;
             at = None;
         }
-        editor.ensure(&["spec"], "initContainers", (name, Tree::text(json)), Some(next));
+        editor.ensure(&["spec"], "initContainers", (name, container), Some(next));
         next = at.unwrap_or(next) + 1;
     }
 }

@@ -26,11 +26,14 @@ mod ready_after;
 mod shell;
 mod spread;
 
-use std::borrow::Cow;
+use crate::json::Lookup as _;
+use crate::json::NULL;
+use serde_json::Value;
+use serde_json::json;
 
 pub(super) use agent::can_add_agent;
 pub(super) use draft::{Agent, Context};
-use draft::{Draft, InitContainer, MOUNT};
+use draft::{Draft, InitContainer, mount};
 pub use grace::stop_seconds;
 use guardian_objects::names;
 pub(super) use init::can_request_less;
@@ -40,41 +43,35 @@ use super::editor::PatchBuilder;
 use super::record::{InjectionRecord, ScalarPath, Scalars};
 use super::strip;
 use super::template::{self, is_named, items, list};
-use super::tree::{Tree, View};
-
-/// The emptyDir as an item of `volumes`.
-const VOLUME: &str = r#"{"emptyDir":{},"name":"guardian"}"#;
-/// The emptyDir as an item of `volumes`, for a policy with `inject.inMemory`.
-const VOLUME_IN_MEMORY: &str = r#"{"emptyDir":{"medium":"Memory"},"name":"guardian"}"#;
 
 /// What a policy wants in a template, with warnings for the user.
 #[derive(Default)]
-pub(super) struct Plan<'a> {
+pub(super) struct Plan {
     /// `None` if the policy cannot be applied to this template; the warnings say why.
-    pub(super) wanted: Option<Wanted<'a>>,
+    pub(super) wanted: Option<Wanted>,
     pub(super) warnings: Vec<String>,
     pub(super) changes: Vec<&'static str>,
 }
 
 /// The guardian's part of a template.
-pub(super) struct Wanted<'a> {
+pub(super) struct Wanted {
     init_containers: Vec<InitContainer>,
     /// The number of the user's init containers before them.
     place: usize,
     /// The emptyDir.
-    volume: &'static str,
-    record: InjectionRecord<'a>,
+    volume: Value,
+    record: InjectionRecord,
 }
 
-impl<'a> Plan<'a> {
+impl Plan {
     /// What is recorded if the plan is carried out.
-    pub(super) fn record(&self) -> Option<&InjectionRecord<'a>> {
+    pub(super) fn record(&self) -> Option<&InjectionRecord> {
         self.wanted.as_ref().map(|wanted| &wanted.record)
     }
 }
 
 /// Plans what the policy wants: nothing at all if the template lacks a container that the policy names.
-pub(super) fn make<'a>(cx: &Context<'a>) -> Plan<'a> {
+pub(super) fn make<'a>(cx: &Context<'a>) -> Plan {
     let mut draft = Draft::default();
     match change(cx, &mut draft) {
         Ok(wanted) => Plan { wanted: Some(wanted), warnings: draft.warnings, changes: draft.changes },
@@ -86,15 +83,15 @@ pub(super) fn make<'a>(cx: &Context<'a>) -> Plan<'a> {
 }
 
 /// All changes, in order.
-fn change<'a>(cx: &Context<'a>, draft: &mut Draft<'a>) -> Result<Wanted<'a>, String> {
+fn change<'a>(cx: &Context<'a>, draft: &mut Draft) -> Result<Wanted, String> {
     check(cx)?;
     let place = init_order::place(cx, draft);
     let mut installed = pre_stop::change(cx, draft);
     data_check::change(cx, &mut installed);
     shell::change(cx, draft);
     init::change(cx, &installed, draft)?;
-    init_hook::change(cx, place, draft)?;
-    agent::change(cx, place, draft)?;
+    init_hook::change(cx, place, draft);
+    agent::change(cx, place, draft);
     local_volume::change(cx, draft);
     ready_after::change(cx, draft);
     grace::change(cx, &installed, draft);
@@ -106,14 +103,15 @@ fn change<'a>(cx: &Context<'a>, draft: &mut Draft<'a>) -> Result<Wanted<'a>, Str
 
     let init_containers = std::mem::take(&mut draft.init_containers);
     let record = InjectionRecord {
-        policy: Cow::Borrowed(&cx.policy.name),
-        revision: Cow::Borrowed(&cx.policy.revision),
+        policy: cx.policy.name.clone(),
+        revision: cx.policy.revision.clone(),
         parts: init_containers.iter().map(|c| (c.name.into(), format!("{:016x}", c.digest))).collect(),
         scalars: std::mem::take(&mut draft.scalars),
         serving: cx.policy.traffic.is_some(),
         allowed: data_check::used_allowance(cx),
     };
-    let volume = if cx.policy.inject.in_memory { VOLUME_IN_MEMORY } else { VOLUME };
+    let empty_dir = if cx.policy.inject.in_memory { json!({"medium": "Memory"}) } else { json!({}) };
+    let volume = json!({"emptyDir": empty_dir, "name": names::VOLUME});
     Ok(Wanted { init_containers, place, volume, record })
 }
 
@@ -148,17 +146,17 @@ fn check(cx: &Context<'_>) -> Result<(), String> {
 const OS: [&str; 2] = ["kubernetes.io/os", "beta.kubernetes.io/os"];
 
 /// Whether the pods can only run on Windows. `spec.os` is optional, so their options and the nodes that they select tell it too.
-fn runs_on_windows(template: View<'_>) -> bool {
+fn runs_on_windows(template: &Value) -> bool {
     let Some(spec) = template.get("spec") else { return false };
-    let is_windows = |value: View<'_>| value.as_str().is_some_and(|value| value == "windows");
-    let has_options = |of: View<'_>| of.at(&["securityContext", "windowsOptions"]).is_some_and(|options| !options.is_empty());
-    let selects = |nodes: View<'_>| OS.iter().any(|label| nodes.get(label).is_some_and(is_windows));
+    let is_windows = |value: &Value| value.as_str().is_some_and(|value| value == "windows");
+    let has_options = |of: &Value| of.at(&["securityContext", "windowsOptions"]).is_some_and(|options| !options.is_empty());
+    let selects = |nodes: &Value| OS.iter().any(|label| nodes.get(label).is_some_and(is_windows));
     // A node has to fulfil all expressions of one of the terms.
-    let requires = |term: View<'_>| {
+    let requires = |term: &Value| {
         list(term, "matchExpressions").any(|expression| {
-            let text = |field| expression.get(field).and_then(View::as_str).unwrap_or_default();
+            let text = |field| expression.get(field).and_then(Value::as_str).unwrap_or_default();
             let mut values = list(expression, "values").peekable();
-            OS.contains(&&*text("key")) && text("operator") == "In" && values.peek().is_some() && values.all(is_windows)
+            OS.contains(&text("key")) && text("operator") == "In" && values.peek().is_some() && values.all(is_windows)
         })
     };
     let affinity = spec.at(&["affinity", "nodeAffinity", "requiredDuringSchedulingIgnoredDuringExecution"]);
@@ -171,47 +169,37 @@ fn runs_on_windows(template: View<'_>) -> bool {
 }
 
 /// Changes the template in `editor`, which contains what `record` says, to `user` (the user's part of it) plus what is `wanted`.
-pub(super) fn write<'a>(
-    editor: &mut PatchBuilder<'a>,
-    user: View<'a>,
-    record: Option<&InjectionRecord<'a>>,
-    wanted: Option<Wanted<'a>>,
-) {
+pub(super) fn write<'a>(editor: &mut PatchBuilder, user: &'a Value, record: Option<&InjectionRecord>, wanted: Option<Wanted>) {
     let guarded = wanted.is_some();
-    let volume = wanted.as_ref().map(|wanted| wanted.volume);
+    let volume = wanted.as_ref().map(|wanted| wanted.volume.clone());
     let (inits, place, wanted) = wanted.map_or((Vec::new(), 0, None), |w| (w.init_containers, w.place, Some(w.record)));
     let serving = wanted.as_ref().is_some_and(|record| record.serving);
     let annotation = wanted.as_ref().map(InjectionRecord::annotation);
     init_order::write(editor, inits, place);
     write_volume(editor, volume);
     write_scalars(editor, user, record, wanted.map(|record| record.scalars).unwrap_or_default());
-    let label = |is_wanted: bool| is_wanted.then_some(Tree::text("\"true\""));
+    let label = |is_wanted: bool| is_wanted.then(|| json!("true"));
     write_keys(editor, "annotations", [(names::INJECTED, annotation)]);
     write_keys(editor, "labels", [(names::GUARDED, label(guarded)), (names::SERVING, label(serving))]);
 }
 
 /// The emptyDir and its mount in every container, so that a hook can move to another container without a change of the template.
-fn write_volume(editor: &mut PatchBuilder<'_>, wanted: Option<&'static str>) {
+fn write_volume(editor: &mut PatchBuilder, wanted: Option<Value>) {
     let Some(volume) = wanted else { return strip::drop_volume(editor) };
-    editor.ensure(&["spec"], "volumes", (names::VOLUME, Tree::text(volume)), None);
+    editor.ensure(&["spec"], "volumes", (names::VOLUME, volume), None);
     for at in 0..items(editor.document(), "containers").count() {
-        editor.ensure(&["spec", "containers", &at.to_string()], "volumeMounts", (names::VOLUME, Tree::text(MOUNT)), None);
+        editor.ensure(&["spec", "containers", &at.to_string()], "volumeMounts", (names::VOLUME, mount()), None);
     }
 }
 
 /// Sets the recorded fields to what is wanted; fields that are no longer wanted get the user's values back.
-fn write_scalars<'a>(
-    editor: &mut PatchBuilder<'a>,
-    user: View<'a>,
-    record: Option<&InjectionRecord<'a>>,
-    mut wanted: Scalars<'a>,
-) {
+fn write_scalars<'a>(editor: &mut PatchBuilder, user: &'a Value, record: Option<&InjectionRecord>, mut wanted: Scalars) {
     let written = record.into_iter().flat_map(|record| record.scalars.keys());
     let mut paths: Vec<ScalarPath> = written.chain(wanted.keys()).cloned().collect();
     // A field that no record contains was still the guardian's if the user's part has another value there.
     for (now, own) in items(editor.document(), "containers").zip(items(user, "containers")) {
-        let name = || now.get("name").and_then(View::as_str).unwrap_or_default().into_owned();
-        let differs = |path: &[&str]| now.at(path).unwrap_or(View::NULL) != own.at(path).unwrap_or(View::NULL);
+        let name = || now.get("name").and_then(Value::as_str).unwrap_or_default().to_owned();
+        let differs = |path: &[&str]| now.at(path).unwrap_or(NULL) != own.at(path).unwrap_or(NULL);
         paths.extend(differs(&["lifecycle", "preStop"]).then(|| ScalarPath::PreStop(name())));
         paths.extend(differs(&["startupProbe"]).then(|| ScalarPath::StartupProbe(name())));
     }
@@ -219,12 +207,12 @@ fn write_scalars<'a>(
     paths.dedup();
     for path in paths {
         let ours = wanted.remove(&path).map(|scalar| scalar.wrote);
-        path.write(editor, ours.or_else(|| path.find(user).map(View::to_tree)));
+        path.write(editor, ours.or_else(|| path.find(user).map(Value::clone)));
     }
 }
 
 /// Sets the wanted keys with the guardian's prefix in a map of the template's metadata, and removes all others.
-fn write_keys<'a, const N: usize>(editor: &mut PatchBuilder<'a>, map: &'static str, keys: [(&str, Option<Tree<'a>>); N]) {
+fn write_keys<'a, const N: usize>(editor: &mut PatchBuilder, map: &'static str, keys: [(&str, Option<Value>); N]) {
     for key in template::our_keys(editor.document(), map) {
         if !keys.iter().any(|(name, value)| *name == key && value.is_some()) {
             editor.unset(&["metadata", map], &key, 1);

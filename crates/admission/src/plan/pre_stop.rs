@@ -1,6 +1,8 @@
 //! `lifecycle.preStop`: the runner's command `stop`, which lets a `switchover` that is in progress end, and runs the policy's hook and then the user's own
 //! handler.
 
+use crate::json::Lookup as _;
+use crate::json::NULL;
 use std::collections::BTreeMap;
 
 use guardian_hook::protocol::{ALIVE, Chained, Installed};
@@ -9,20 +11,19 @@ use serde_json::Value;
 
 use super::super::record::ScalarPath;
 use super::super::template::our_handler;
-use super::super::tree::{Tree, View};
 use super::draft::{Context, Draft};
 
 /// Name of this change in the audit trail.
 pub(super) const CHANGE: &str = "preStop";
 
 /// Adds the handler if the policy has a `preStop` or `switchover` hook, and returns everything that is to be installed in the pod.
-pub(super) fn change<'a>(cx: &Context<'a>, draft: &mut Draft<'a>) -> Installed {
+pub(super) fn change<'a>(cx: &Context<'a>, draft: &mut Draft) -> Installed {
     let hooks = [("init", &cx.policy.hooks.init), ("preStop", &cx.policy.hooks.pre_stop)];
     let alive = cx.policy.hooks.position.as_ref().and_then(Hook::alive_in_pod);
     let mut installed = Installed {
         format: 1,
-        service: cx.set.service().into_owned(),
-        set: cx.set.name().into_owned(),
+        service: cx.set.service_name().to_owned(),
+        set: cx.set.name().to_owned(),
         hooks: hooks
             .into_iter()
             .filter_map(|(name, hook)| Some((name.to_owned(), hook.as_ref()?.in_pod())))
@@ -35,14 +36,14 @@ pub(super) fn change<'a>(cx: &Context<'a>, draft: &mut Draft<'a>) -> Installed {
     let runs = cx.policy.hooks.pre_stop.as_ref();
     let Some(hook) = runs.or(cx.policy.hooks.switchover.as_ref()) else { return installed };
     let container = cx.container(Some(hook));
-    let Some(name) = container.get("name").and_then(View::as_str) else { return installed };
-    let was = container.at(&["lifecycle", "preStop"]).unwrap_or(View::NULL);
+    let Some(name) = container.get("name").and_then(Value::as_str) else { return installed };
+    let was = container.at(&["lifecycle", "preStop"]).unwrap_or(NULL);
     let own = match cx.policy.own_pre_stop() {
         // Nothing of the policy's would run in its place.
         OwnPreStop::Replace if runs.is_none() => OwnPreStop::Chain,
         own => own,
     };
-    match chained(&was.value(), own) {
+    match chained(was, own) {
         Ok(chained) => {
             installed.own_first = chained.is_some() && own == OwnPreStop::First;
             installed.chained = chained;
@@ -55,8 +56,7 @@ pub(super) fn change<'a>(cx: &Context<'a>, draft: &mut Draft<'a>) -> Installed {
         }
     }
     installed.reason_wait_ms = u64::try_from(cx.policy.hooks.stop_wait().as_millis()).unwrap_or(u64::MAX);
-    let wrote = Tree::Object(vec![("exec".into(), our_handler())]);
-    draft.write(ScalarPath::PreStop(name.into_owned()), was.to_tree(), wrote, CHANGE);
+    draft.write(ScalarPath::PreStop(name.to_owned()), was.clone(), our_handler(), CHANGE);
     installed
 }
 

@@ -1,5 +1,8 @@
 //! `startupProbe`: makes the pod ready only after `join` or `rejoin` has run in it.
 
+use crate::json::Lookup as _;
+use crate::json::NULL;
+use serde_json::Value;
 use std::time::Duration;
 
 use guardian_objects::Probe;
@@ -7,25 +10,24 @@ use guardian_policy::{MAX_TIMEOUT, Policy};
 
 use super::super::record::ScalarPath;
 use super::super::template::our_probe;
-use super::super::tree::{Tree, View};
 use super::draft::{Context, Draft};
 
 /// Adds the probe to the container in which the hook runs, if the user has none there or the policy says `override`.
-pub(super) fn change<'a>(cx: &Context<'a>, draft: &mut Draft<'a>) {
+pub(super) fn change<'a>(cx: &Context<'a>, draft: &mut Draft) {
     if cx.policy.ready_after.is_none() {
         return;
     }
     // If the policy has both, they run in the same container: other policies are invalid.
     let hook = cx.policy.hooks.rejoin.as_ref().or(cx.policy.hooks.join.as_ref());
     let container = cx.container(hook);
-    let Some(name) = container.get("name").and_then(View::as_str) else { return };
-    let was = container.get("startupProbe").unwrap_or(View::NULL);
+    let Some(name) = container.get("name").and_then(Value::as_str) else { return };
+    let was = container.get("startupProbe").unwrap_or(NULL);
     if !was.is_empty() && !cx.policy.protect.overrides {
         draft.warn(format!("container {name} keeps its own startupProbe, so it may be ready before its hook has run"));
         return;
     }
-    let path = ScalarPath::StartupProbe(name.as_ref().to_owned());
-    let own = path.with_defaults(was.value());
+    let path = ScalarPath::StartupProbe(name.to_owned());
+    let own = path.with_defaults(was.clone());
     if lacks_command(Probe::from_json_ref(&own)) && container.get("livenessProbe").is_some() {
         draft.warn(format!(
             "readyAfter replaces the startupProbe of container {name}. Its livenessProbe starts after join or rejoin, so \
@@ -33,7 +35,7 @@ pub(super) fn change<'a>(cx: &Context<'a>, draft: &mut Draft<'a>) {
         ));
     }
     let wrote = our_probe(ready_within(cx.policy, Probe::from_json_ref(&own)), &own);
-    draft.write(path, was.to_tree(), Tree::from(&wrote), "startupProbe");
+    draft.write(path, was.clone(), wrote, "startupProbe");
 }
 
 /// How long a pod waits for its hook. A startup probe of the user's own that only the kubelet can run is replaced, so its time counts too: the liveness

@@ -35,7 +35,7 @@ fn with_image(set: &Value, image: &str) -> Value {
 }
 
 fn guarded_by(set: &Value) -> Option<(String, String)> {
-    guard_status::record(StatefulSet::from_json_ref(set)).map(|record| (record.policy.into_owned(), record.revision.into_owned()))
+    guard_status::record(StatefulSet::from_json_ref(set)).map(|record| (record.policy, record.revision))
 }
 
 #[test]

@@ -69,7 +69,6 @@ fn what_cannot_be_read_is_never_denied() {
         r#"{"spec":{"replicas":"5"}}"#,
         r#"{"spec":{"replicas":5.5}}"#,
         r#"{"spec":{"replicas":99999999999999999999}}"#,
-        r#"{"spec":{"replicas":5,"replicas":5}}"#,
     ];
     // Only StatefulSets: the metadata of a Scale is not read.
     let of_a_set = [r#"{"metadata":5}"#, r#"{"metadata":{"labels":[]}}"#, r#"{"metadata":{"annotations":{"a":5}}}"#];

@@ -7,7 +7,6 @@ use serde_json::{Value, json};
 
 use super::{NOW, ask, body, facts, patched, policy, set, settings};
 use crate::editor::PatchBuilder;
-use crate::tree::Tree;
 use crate::{Decision, Reason, Review, Verdict, judge, validate};
 
 const IMAGE: &str = "guardian:1";
@@ -39,7 +38,7 @@ fn stored() -> Value {
 }
 
 fn paths(verdict: &Verdict) -> Vec<String> {
-    let patch: Value = serde_json::from_str(verdict.patch.json()).unwrap();
+    let patch: Value = serde_json::from_value(json!(verdict.patch)).unwrap();
     patch.as_array().unwrap().iter().map(|operation| operation["path"].as_str().unwrap().to_owned()).collect()
 }
 
@@ -101,17 +100,16 @@ fn missing_parents_are_made_once_and_in_the_same_patch() {
 #[test]
 fn keys_that_json_pointers_escape_or_take_for_an_index_are_addressed_rightly() {
     let keys = ["a/b~c", "~1", "~0", "", "-", "0", "é"];
-    let mut editor = PatchBuilder::new("/root", Tree::from(&json!({"map": {"a": {}}, "~/": {}})));
+    let mut editor = PatchBuilder::new(&["root"], json!({"map": {"a": {}}, "~/": {}}));
     for key in keys {
-        editor.set(&["map"], key, Tree::text("1"));
-        editor.set(&["~/", key], key, Tree::List(Vec::new()));
-        editor.ensure(&["~/", key], key, (key, Tree::from(&json!({"name": key}))), None);
+        editor.set(&["map"], key, json!(1));
+        editor.set(&["~/", key], key, json!([]));
+        editor.ensure(&["~/", key], key, (key, json!({"name": key})), None);
     }
     editor.unset(&["map"], "~0", 1);
     let (edited, patch) = editor.finish();
-    let edited = edited.view().value();
     let mut document = json!({"root": {"map": {"a": {}}, "~/": {}}});
-    let patch: json_patch::Patch = serde_json::from_str(patch.json()).unwrap();
+    let patch: json_patch::Patch = serde_json::from_value(json!(patch)).unwrap();
     json_patch::patch(&mut document, &patch).unwrap();
     assert_eq!(document["root"], edited, "what the API server makes of it is what was meant");
     assert_eq!(edited["map"].as_object().unwrap().len(), keys.len());
@@ -372,7 +370,7 @@ fn fields_of_a_newer_kubernetes_and_native_sidecars_stay_byte_for_byte() {
     let verdict = ask(&body("CREATE", &object, "null"), &facts(Some(&everything())), IMAGE);
     assert_eq!(verdict.reason, Reason::Injected);
     // A patch operation changes only what it names, so none of this may appear in a path or a value.
-    for operation in serde_json::from_str::<Vec<Value>>(verdict.patch.json()).unwrap() {
+    for operation in serde_json::from_value::<Vec<Value>>(json!(verdict.patch)).unwrap() {
         let path = operation["path"].as_str().unwrap();
         assert!(!path.contains("future") && !path.contains("phemeral"), "{operation}");
         assert!(!operation.to_string().contains("proxy"), "{operation}");
@@ -452,11 +450,11 @@ fn a_warning_about_a_field_that_stays_is_repeated_each_time() {
 
 #[test]
 fn the_outermost_object_stays_even_if_it_is_emptied() {
-    let mut editor = PatchBuilder::new("", Tree::from(&json!({"metadata": {"annotations": {"a": "b"}}})));
+    let mut editor = PatchBuilder::new(&[], json!({"metadata": {"annotations": {"a": "b"}}}));
     editor.unset(&["metadata", "annotations"], "a", 1);
     let (edited, patch) = editor.finish();
-    assert_eq!(edited.view().to_json(), r#"{"metadata":{}}"#);
-    assert!(patch.json().ends_with(r#"{"op":"remove","path":"/metadata/annotations"}]"#), "{}", patch.json());
+    assert_eq!(edited.to_string(), r#"{"metadata":{}}"#);
+    assert!(patch.to_string().ends_with(r#"{"op":"remove","path":"/metadata/annotations"}]"#), "{}", patch.to_string());
 }
 
 /// `kubectl apply`, server-side apply and Helm merge a probe into the stored one field by field.

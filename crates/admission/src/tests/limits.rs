@@ -166,7 +166,7 @@ fn without_the_limits_of_the_namespace_what_they_have_led_to_is_as_it_should_be(
         let mut restarted = stored.clone();
         restarted["spec"]["template"]["metadata"]["annotations"]["restarted"] = json!("now");
         let verdict = ask(&body("UPDATE", &restarted.to_string(), &stored.to_string()), &known, "guardian:1");
-        assert!(verdict.patch.is_empty(), "{}", verdict.patch.json());
+        assert!(verdict.patch.is_empty(), "{}", verdict.patch.to_string());
     }
 }
 

@@ -73,7 +73,7 @@ fn ask(body: &str, facts: &ClusterFacts, image: &str) -> Verdict {
 /// Applies the verdict's patch to the object.
 fn patched(object: &Value, verdict: &Verdict) -> Value {
     let mut after = object.clone();
-    let patch: json_patch::Patch = serde_json::from_str(verdict.patch.json()).unwrap();
+    let patch: json_patch::Patch = serde_json::from_value(json!(verdict.patch)).unwrap();
     json_patch::patch(&mut after, &patch).unwrap();
     after
 }

@@ -12,7 +12,6 @@ use super::limits::ask_with_limits;
 use super::{ask, body, facts, patched, policy, set};
 use crate::record::{self, InjectionRecord, complete};
 use crate::strip::{self, drop_empties};
-use crate::tree::{Tree, View};
 use crate::{Decision, Limits, Reason, Verdict, digest};
 
 const IMAGE: &str = "guardian:1";
@@ -176,19 +175,19 @@ fn plain(template: &Value) -> Value {
     strip(template, None)
 }
 
-fn strip(template: &Value, record: Option<&InjectionRecord<'_>>) -> Value {
-    strip::strip(Tree::from(template).view(), record).view().value()
+fn strip(template: &Value, record: Option<&InjectionRecord>) -> Value {
+    strip::strip(template, record)
 }
 
-fn record(template: &Value) -> Option<InjectionRecord<'static>> {
-    record::record(Tree::from(template).view())
+fn record(template: &Value) -> Option<InjectionRecord> {
+    record::record(template)
 }
 
 /// The whole template without empty values.
 fn tidy(template: &Value) -> Value {
-    let mut template = Tree::from(template);
+    let mut template = template.clone();
     drop_empties(&mut template);
-    template.view().value()
+    template
 }
 
 fn is_named(item: &Value, name: &str) -> bool {
@@ -222,7 +221,7 @@ proptest! {
     fn the_result_is_complete_and_stays_as_it_is(template in template(), policy in policies()) {
         let result = injected(&template, &policy);
         let record = record(&result).unwrap();
-        prop_assert!(complete(Tree::from(&result).view(), &record), "{result}");
+        prop_assert!(complete(&result, &record), "{result}");
         prop_assert_eq!(&record.policy, &policy.name);
         for container in result["spec"]["containers"].as_array().unwrap() {
             prop_assert!(container["volumeMounts"].as_array().is_some_and(|m| m.iter().any(|m| is_named(m, names::VOLUME))));
@@ -256,7 +255,7 @@ proptest! {
             let verdict = update(&old, &new, edited, "guardian:2");
             if new != old && how != 6 {
                 prop_assert_eq!(verdict.reason, Reason::Restored, "{} became {}", old, new);
-                let patch = verdict.patch.json();
+                let patch = verdict.patch.to_string();
                 prop_assert!(patch.contains(&format!("\"path\":\"/spec/template\",\"value\":{old}}}")), "not the bytes: {patch}");
             }
             prop_assert_eq!(after(&new, &verdict), old.clone());
@@ -273,7 +272,7 @@ proptest! {
         let old = injected(&template, &policy);
         // A value that happens to equal what was written counts as the guardian's.
         let mut written = record(&old).into_iter().flat_map(|record| record.scalars);
-        prop_assume!(!written.any(|(path, scalar)| path.find(Tree::from(&changed).view()).unwrap_or(View::NULL) == scalar.wrote.view()));
+        prop_assume!(!written.any(|(path, scalar)| path.find(&changed).unwrap_or(&Value::Null) == &scalar.wrote));
         let expected = injected(&changed, &edited);
         // As `kubectl replace` sends it, and as `kubectl apply` does: with the guardian's part, possibly damaged. Without a record, a
         // value that was written under other circumstances would count as the user's, so that kind of damage is left out; and changes
@@ -290,7 +289,7 @@ proptest! {
 
     #[test]
     fn two_values_have_one_digest_where_they_are_equal_and_nowhere_else(value in unknown(), other in unknown()) {
-        let digest = |json: &str| digest::digest(Tree::text(json).view()).unwrap();
+        let digest = |json: &str| digest::digest(&serde_json::from_str(json).unwrap());
         let pretty = serde_json::to_string_pretty(&value).unwrap();
         prop_assert_eq!(digest(&pretty), digest(&value.to_string()));
         prop_assert_eq!(digest(&other.to_string()) == digest(&pretty), value == other);

@@ -56,7 +56,7 @@ fn a_set_with_replicas_has_a_selector_for_its_pods() {
         let mut object = set(&json!({}));
         object["spec"]["replicas"] = json!(replicas);
         let body = body("CREATE", &object.to_string(), "null");
-        selector(&Review::parse(&body).unwrap()).map(str::to_owned)
+        selector(&Review::parse(&body).unwrap())
     };
     assert_eq!(of_set(1).as_deref(), Some(r#"{"matchLabels":{"app":"redis"}}"#));
     assert_eq!(of_set(0), None);

@@ -62,7 +62,7 @@ fn a_set_that_is_recreated_with_another_template_is_written_as_a_new_one() {
     edited["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = json!(100);
     let (new, again) =
         (create(&edited, &known(AFTER), "guardian:2"), create(&edited, &carried(&running, known(AFTER)), "guardian:2"));
-    assert_eq!((again.reason, again.patch.json()), (Reason::Injected, new.patch.json()));
+    assert_eq!((again.reason, again.patch.to_string()), (Reason::Injected, new.patch.to_string()));
 }
 
 #[test]

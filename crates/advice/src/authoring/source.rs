@@ -58,7 +58,7 @@ mod tests {
     #[test]
     fn scripts_and_texts_for_a_shell_have_an_interpreter() {
         for (line, interpreter) in [("#!/bin/sh -e", "/bin/sh"), ("#! /usr/bin/env -S A=1 bash -e", "bash")] {
-            let script = Program::Script { name: "a".to_owned(), text: format!("{line}\n") };
+            let script = Program::Script { name: "a".to_owned(), text: format!("{line}\n").into() };
             assert_eq!(Source::of(&script).unwrap().interpreter, interpreter);
         }
         for (line, text) in

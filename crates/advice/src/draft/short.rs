@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use guardian_objects::{entries, names, yaml};
 use guardian_policy::finding::Severity;
 use guardian_policy::{API_VERSION, Engine, KIND, Kind, Setting};
-use guardian_recognition::rules::{Finding, rule};
+use guardian_recognition::rules::{Breach, rule};
 use guardian_recognition::{Arrangement, SENTINEL_HOST};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -27,7 +27,7 @@ pub(super) struct Short {
     /// What a person has to decide or change.
     decisions: Vec<String>,
     /// What lint rejects.
-    pub(super) errors: Vec<Finding>,
+    pub(super) errors: Vec<Breach>,
 }
 
 /// The key `policy.yaml`, in the order in which people read it.
@@ -128,7 +128,7 @@ impl Short {
             ..guardian_recognition::rules::Objects::default()
         });
         let told = [rule::ENGINE_CANNOT_WORK, rule::ENGINE_NEEDS, rule::FAILOVER_IMPOSSIBLE, rule::SERVER_TOO_OLD];
-        let found: Vec<Finding> = found.into_iter().filter(|finding| told.contains(&finding.rule)).collect();
+        let found: Vec<Breach> = found.into_iter().filter(|finding| told.contains(&finding.rule)).collect();
         self.decisions.extend(found.iter().map(|finding| without_subject(&finding.message, objects)));
         self.errors = found.into_iter().filter(|finding| finding.severity == Severity::Error).collect();
         Ok(())

@@ -4,7 +4,7 @@ use guardian_objects::EnvVar;
 use guardian_objects::retention::{self, ShortLived};
 use guardian_policy::{Hook, OnFailure, Policy};
 use guardian_recognition::TURN_ON_APPEND_ONLY;
-use guardian_recognition::rules::objects::{Finding, Guarded, Objects, Subject, as_shell, in_container};
+use guardian_recognition::rules::objects::{Breach, Guarded, Objects, Subject, as_shell, in_container};
 use guardian_recognition::rules::ordering::pods;
 use guardian_recognition::rules::rule::{
     BLIND_INIT, CLAIMS_DELETED, CRASH_LOSES_WRITES, DATA_ON_EMPTY_DIR, FIRST_POD_LEADS, JOIN_TOO_LATE, REINIT_WITHOUT_ROLE,
@@ -12,11 +12,11 @@ use guardian_recognition::rules::rule::{
 
 use super::stopping::runs;
 
-pub(super) fn check(set: &Guarded<'_>) -> impl Iterator<Item = Finding> {
+pub(super) fn check(set: &Guarded<'_>) -> impl Iterator<Item = Breach> {
     data_on_empty_dir(set).into_iter().chain(claims_deleted(set)).chain(blind_init(set)).chain(crash_loses_writes(set))
 }
 
-fn crash_loses_writes(set: &Guarded<'_>) -> Option<Finding> {
+fn crash_loses_writes(set: &Guarded<'_>) -> Option<Breach> {
     let policy = set.policy.filter(|policy| guardian_recognition::needs_append_only_file(policy))?;
     let message =
         format!("StatefulSet {} has no append-only file, which policy {} needs. {TURN_ON_APPEND_ONLY}", set.name, policy.name);
@@ -35,7 +35,7 @@ const WITHOUT_VOTE: &str = "--no-initial-controllers";
 const WITH_VOTE: [&str; 2] = ["--standalone", "--initial-controllers"];
 
 /// Reports an `init` that fills an empty directory, and does not ask whether there is a cluster.
-fn blind_init(set: &Guarded<'_>) -> Option<Finding> {
+fn blind_init(set: &Guarded<'_>) -> Option<Breach> {
     if set.replicas() <= 1 {
         return None;
     }
@@ -59,7 +59,7 @@ fn blind_init(set: &Guarded<'_>) -> Option<Finding> {
 }
 
 /// Reports a `join` that makes etcd add its member: without that, the server does not start, and `join` waits for its start.
-pub(super) fn join_too_late(policy: &Policy, subject: Subject) -> Option<Finding> {
+pub(super) fn join_too_late(policy: &Policy, subject: Subject) -> Option<Breach> {
     let join = policy.hooks.join.as_ref()?;
     let message = format!(
         "join of policy {} adds a member to etcd too late, because etcd starts only after it has been added",
@@ -70,14 +70,14 @@ pub(super) fn join_too_late(policy: &Policy, subject: Subject) -> Option<Finding
 }
 
 /// Reports a `reinit` that may wipe the primary.
-pub(super) fn reinit_without_role(policy: &Policy, subject: Subject) -> Option<Finding> {
+pub(super) fn reinit_without_role(policy: &Policy, subject: Subject) -> Option<Breach> {
     let wipes = policy.hooks.rejoin.as_ref().is_some_and(|rejoin| rejoin.on_failure == OnFailure::Reinit);
     let message = format!("policy {} wipes a pod whose rejoin has failed, even if it was the primary", policy.name);
     (wipes && policy.role.is_none()).then(|| REINIT_WITHOUT_ROLE.finding(subject, &[], message))
 }
 
 /// Reports a `join`, `rejoin` or `reinit` that names the first pod, and does not ask who the primary is.
-pub(super) fn first_pod_leads(policy: &Policy, subject: Subject, objects: &Objects<'_>) -> Option<Finding> {
+pub(super) fn first_pod_leads(policy: &Policy, subject: Subject, objects: &Objects<'_>) -> Option<Breach> {
     let sets: Vec<&str> = objects.guarded_by(policy).map(|set| set.name).collect();
     let leads = |hook: &Hook| {
         let asks = ["GUARDIAN_PRIMARY", "GUARDIAN_PEERS", "GUARDIAN_READY_PEERS"];
@@ -93,7 +93,7 @@ pub(super) fn first_pod_leads(policy: &Policy, subject: Subject, objects: &Objec
 }
 
 /// Reports PVCs that Kubernetes deletes by itself.
-fn claims_deleted(set: &Guarded<'_>) -> Option<Finding> {
+fn claims_deleted(set: &Guarded<'_>) -> Option<Breach> {
     let deletes = |when| retention::deletes_claims(set.set, when);
     let when = match (deletes(retention::WHEN_DELETED), deletes(retention::WHEN_SCALED)) {
         (true, true) => "whenever it is deleted or scaled in",
@@ -105,7 +105,7 @@ fn claims_deleted(set: &Guarded<'_>) -> Option<Finding> {
 }
 
 /// Reports data on a volume that is deleted with its pod.
-fn data_on_empty_dir(set: &Guarded<'_>) -> Option<Finding> {
+fn data_on_empty_dir(set: &Guarded<'_>) -> Option<Breach> {
     let ShortLived { container, mount, path, volume, kind } = retention::short_lived(set.set)?;
     let message =
         format!("StatefulSet {} stores {path} in the {kind} volume {volume}, and has no volumeClaimTemplates", set.name);

@@ -3,7 +3,7 @@
 use guardian_objects::{Service, sends_to};
 use guardian_policy::{Engine, HookKind, Policy, Program, StartedBy, nearest};
 use guardian_recognition::rules::Rule;
-use guardian_recognition::rules::objects::{Finding, Guarded, Objects, Subject};
+use guardian_recognition::rules::objects::{Breach, Guarded, Objects, Subject};
 use guardian_recognition::rules::rule::{
     HEADLESS_SERVICE_HIDES_UNREADY, SEPARATE_DATABASES, SERVICE_LEADS_TO_REPLICA, SERVICE_NOT_GIVEN, SERVICE_NOT_HEADLESS,
     TRAFFIC_NOT_SELECTED,
@@ -13,7 +13,7 @@ use guardian_recognition::{Arrangement, Recognised};
 /// Variables with DNS names of pods, or a part of them.
 const NAMES: [&str; 3] = ["GUARDIAN_PEERS", "GUARDIAN_PRIMARY", "GUARDIAN_SERVICE"];
 
-pub(super) fn check(set: &Guarded<'_>, objects: &Objects<'_>) -> Option<Finding> {
+pub(super) fn check(set: &Guarded<'_>, objects: &Objects<'_>) -> Option<Breach> {
     let wanted = Some(set.set.service_name()).filter(|name| !name.is_empty())?;
     let Some((at, service)) = objects.service(wanted) else {
         let message = format!("the Service {wanted} of StatefulSet {} is not among the files", set.name);
@@ -42,7 +42,7 @@ pub(super) fn check(set: &Guarded<'_>, objects: &Objects<'_>) -> Option<Finding>
 }
 
 /// Reports a Service that sends writers to pods that cannot take their writes.
-pub(super) fn clients(set: &Guarded<'_>) -> Option<Finding> {
+pub(super) fn clients(set: &Guarded<'_>) -> Option<Breach> {
     let found = set.recognised()?;
     let services: Vec<&Service> = set.services().map(|(_, service)| service).collect();
     let wanted = Recognised::service_to_all_pods(set.set, &services)?.name();
@@ -60,7 +60,7 @@ pub(super) fn clients(set: &Guarded<'_>) -> Option<Finding> {
 }
 
 /// Reports the Services in `traffic` that the guardian would leave as they are, because it cannot take a pod out of them.
-pub(super) fn traffic(policy: &Policy, subject: Subject, objects: &Objects<'_>) -> Vec<Finding> {
+pub(super) fn traffic(policy: &Policy, subject: Subject, objects: &Objects<'_>) -> Vec<Breach> {
     let sets: Vec<Guarded<'_>> = objects.guarded_by(policy).collect();
     if sets.is_empty() {
         return Vec::new();

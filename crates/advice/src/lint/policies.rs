@@ -3,14 +3,14 @@
 use guardian_objects::names;
 use guardian_policy::{Collect, Labels, Policy, Program, Selector, opt_out};
 use guardian_recognition::rules::engine;
-use guardian_recognition::rules::objects::{Finding, Guarded, Objects, Subject};
+use guardian_recognition::rules::objects::{Breach, Guarded, Objects, Subject};
 use guardian_recognition::rules::rule::{
     DOUBTFUL_POLICY, NOT_GUARDED, OPT_OUT_IN_VAIN, POLICY_SELECTS_NOTHING, POLICY_WITHOUT_SELECTOR,
 };
 
 use super::{data, network, variables};
 
-pub(super) fn check(objects: &Objects<'_>) -> Vec<Finding> {
+pub(super) fn check(objects: &Objects<'_>) -> Vec<Breach> {
     let mut findings = Vec::new();
     for (at, policy) in objects.policies.iter().enumerate() {
         let subject = Subject::Policy(at);
@@ -34,7 +34,7 @@ pub(super) fn check(objects: &Objects<'_>) -> Vec<Finding> {
 }
 
 /// Reports what is valid as a whole, but hardly meant. The policy's own doubts have a place in its text, and are reported by the reader of that.
-fn doubtful(policy: &Policy, subject: Subject) -> Vec<Finding> {
+fn doubtful(policy: &Policy, subject: Subject) -> Vec<Breach> {
     // That a sidecar cannot collect everything is nothing to mend.
     let rest = Policy { doubts: Vec::new(), collect: Collect::Exec, ..policy.clone() };
     let never = ["beforeUpdate", "afterUpdate"]
@@ -46,7 +46,7 @@ fn doubtful(policy: &Policy, subject: Subject) -> Vec<Finding> {
 }
 
 /// Reports a policy that guards different applications because it selects everything.
-fn without_selector(policy: &Policy, subject: Subject, objects: &Objects<'_>) -> Option<Finding> {
+fn without_selector(policy: &Policy, subject: Subject, objects: &Objects<'_>) -> Option<Breach> {
     // To wait before a stop is right for any application.
     let waits =
         |program: &Program| matches!(program, Program::Command(argv) if argv.iter().any(|word| word.starts_with("sleep")));
@@ -68,14 +68,14 @@ fn without_selector(policy: &Policy, subject: Subject, objects: &Objects<'_>) ->
 }
 
 /// Reports that no policy guards the StatefulSet. A policy that cannot be used has a finding of its own, and may be the one that is meant.
-pub(super) fn not_guarded(set: &Guarded<'_>, objects: &Objects<'_>) -> Option<Finding> {
+pub(super) fn not_guarded(set: &Guarded<'_>, objects: &Objects<'_>) -> Option<Breach> {
     let message = || format!("no policy among the files guards StatefulSet {}", set.name);
     let is_left = set.policy.is_none() && !set.is_out && !objects.has_unusable_policy;
     is_left.then(|| set.find(NOT_GUARDED, &[], message()))
 }
 
 /// Reports that the owner has tried to exclude the StatefulSet, which is guarded all the same.
-pub(super) fn opt_out_in_vain(set: &Guarded<'_>) -> Option<Finding> {
+pub(super) fn opt_out_in_vain(set: &Guarded<'_>) -> Option<Breach> {
     set.policy?;
     let others: [(&str, &dyn Labels); 3] = [
         ("a label", &set.labels()),

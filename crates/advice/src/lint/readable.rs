@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use guardian_admission::{Reason, ReviewError, Settings, Verdict, guard_status};
 use guardian_objects::StatefulSet;
-use guardian_recognition::rules::objects::{Finding, Guarded};
+use guardian_recognition::rules::objects::{Breach, Guarded};
 use guardian_recognition::rules::rule::INVALID_STATEFUL_SET;
 use serde_json::Value;
 
-pub(super) fn check(set: &Guarded<'_>) -> Option<Finding> {
+pub(super) fn check(set: &Guarded<'_>) -> Option<Breach> {
     let name = set.name;
     if let Some(path) = no_text(set.set) {
         let message = format!("StatefulSet {name}: {} is not a string: write it in quotes", path.join("."));

@@ -3,7 +3,7 @@
 use guardian_admission::{guard_status, stop_seconds};
 use guardian_objects::{Handler, names};
 use guardian_policy::{OwnPreStop, Policy};
-use guardian_recognition::rules::objects::{Finding, Guarded, as_shell, in_container};
+use guardian_recognition::rules::objects::{Breach, Guarded, as_shell, in_container};
 use guardian_recognition::rules::rule::{
     DEFAULT_GRACE_STAYS, GRACE_UNDER_PRE_STOP, OWN_PRE_STOP_STAYS, PRE_STOP_ENDS_SERVER, PRE_STOP_LEAVES_CLUSTER,
 };
@@ -40,11 +40,11 @@ const LEAVES: [(&str, &str); 5] = [
     ("rabbitmqctl", "forget_cluster_node"),
 ];
 
-pub(super) fn check(set: &Guarded<'_>, policy: &Policy) -> Vec<Finding> {
+pub(super) fn check(set: &Guarded<'_>, policy: &Policy) -> Vec<Breach> {
     pre_stop(set, policy).unwrap_or_default()
 }
 
-fn pre_stop(set: &Guarded<'_>, policy: &Policy) -> Option<Vec<Finding>> {
+fn pre_stop(set: &Guarded<'_>, policy: &Policy) -> Option<Vec<Breach>> {
     let hook = policy.hooks.pre_stop.as_ref()?;
     let (at, container) = set.hook_container(hook.container.as_ref())?;
     let path = in_container(&at, &["lifecycle", "preStop"]);
@@ -95,7 +95,7 @@ fn own_grace(set: &Guarded<'_>) -> Option<u64> {
 
 /// Reports what leaves the cluster at every stop: the policy's hook, or a handler of the user's own. Without a volume that stays, a member has no data
 /// to come back with, so it may.
-pub(super) fn leaves_cluster(set: &Guarded<'_>) -> Option<Finding> {
+pub(super) fn leaves_cluster(set: &Guarded<'_>) -> Option<Breach> {
     if set.set.claim_templates().is_empty() {
         return None;
     }

@@ -6,7 +6,7 @@ use guardian_admission::{Reason, patience, ready_within};
 use guardian_lifecycle::{ContainerSpec, obstacles};
 use guardian_objects::{Container, Mount, Probe, Resources, names};
 use guardian_policy::{Action, Condition, HookKind, InitOrder, Policy};
-use guardian_recognition::rules::objects::{Finding, Guarded, as_shell, in_container};
+use guardian_recognition::rules::objects::{Breach, Guarded, as_shell, in_container};
 use guardian_recognition::rules::rule::{
     INIT_TOO_EARLY, LIVENESS_UNDER_HOOK, MISSING_CONTAINER, NO_RESOURCES, OWN_STARTUP_PROBE_STAYS, PRIORITY_CLASS_NOT_GIVEN,
     RESERVED_NAME, RESERVED_PRIORITY_CLASS, RESIZE_OF_NO_USE, SEVERAL_POLICIES, STAYS_UNGUARDED,
@@ -15,7 +15,7 @@ use guardian_recognition::rules::rule::{
 use super::{readable, stopping};
 
 /// `classes` are the names of the given PriorityClasses.
-pub(super) fn check(set: &Guarded<'_>, classes: &[&str]) -> Vec<Finding> {
+pub(super) fn check(set: &Guarded<'_>, classes: &[&str]) -> Vec<Breach> {
     let mut findings = Vec::new();
     let Some(policy) = set.policy else { return findings };
     findings.extend(several_policies(set, policy));
@@ -39,13 +39,13 @@ pub(super) fn check(set: &Guarded<'_>, classes: &[&str]) -> Vec<Finding> {
 }
 
 /// Relays why the webhook cannot apply the policy, if no other rule has a better explanation.
-fn stays_unguarded(set: &Guarded<'_>) -> Option<Finding> {
+fn stays_unguarded(set: &Guarded<'_>) -> Option<Breach> {
     let verdict = readable::ask(set).ok().filter(|verdict| verdict.reason == Reason::NotApplicable)?;
     let why = verdict.warnings.first()?;
     Some(set.find(STAYS_UNGUARDED, &["spec", "template", "spec"], format!("StatefulSet {}: {why}", set.name)))
 }
 
-fn several_policies(set: &Guarded<'_>, policy: &Policy) -> Option<Finding> {
+fn several_policies(set: &Guarded<'_>, policy: &Policy) -> Option<Breach> {
     (!set.others.is_empty()).then(|| {
         let message =
             format!("policy {} guards StatefulSet {}; it is also selected by {}", policy.name, set.name, set.others.join(", "));
@@ -53,7 +53,7 @@ fn several_policies(set: &Guarded<'_>, policy: &Policy) -> Option<Finding> {
     })
 }
 
-fn reserved_names(set: &Guarded<'_>) -> Option<Finding> {
+fn reserved_names(set: &Guarded<'_>) -> Option<Breach> {
     let path = ["spec", "template", "spec", "volumes"];
     // The guardian's own volume is an emptyDir with this name, mounted at this path.
     let mut volumes = set.set.pod_spec().volumes().iter();
@@ -72,7 +72,7 @@ fn reserved_names(set: &Guarded<'_>) -> Option<Finding> {
     })
 }
 
-fn reserved_priority_class(set: &Guarded<'_>, policy: &Policy) -> Option<Finding> {
+fn reserved_priority_class(set: &Guarded<'_>, policy: &Policy) -> Option<Breach> {
     let class = policy.protect.priority_class_name.as_ref().filter(|class| class.starts_with("system-"))?;
     Some(set.find(
         RESERVED_PRIORITY_CLASS,
@@ -82,7 +82,7 @@ fn reserved_priority_class(set: &Guarded<'_>, policy: &Policy) -> Option<Finding
 }
 
 /// The PriorityClass that the pods will have: the StatefulSet's own one is kept unless the policy has `override`.
-fn priority_class_not_given(set: &Guarded<'_>, policy: &Policy, classes: &[&str]) -> Option<Finding> {
+fn priority_class_not_given(set: &Guarded<'_>, policy: &Policy, classes: &[&str]) -> Option<Breach> {
     let wanted = policy.protect.priority_class_name.as_deref();
     let wanted = wanted.filter(|class| !class.starts_with("system-") && *class != names::PRIORITY_CLASS);
     let own = set.set.pod_spec().priority_class();
@@ -103,7 +103,7 @@ fn priority_class_not_given(set: &Guarded<'_>, policy: &Policy, classes: &[&str]
     ))
 }
 
-fn missing_container(set: &Guarded<'_>, policy: &Policy) -> Option<Finding> {
+fn missing_container(set: &Guarded<'_>, policy: &Policy) -> Option<Breach> {
     let hooks = policy.hooks.all().into_values().filter_map(|hook| hook.container.as_ref());
     let missing = policy.container.iter().chain(hooks).find(|wanted| set.set.pod_spec().find_container(wanted).is_none())?;
     let there: Vec<&str> = set.containers().map(|(_, container)| container.name()).collect();
@@ -112,7 +112,7 @@ fn missing_container(set: &Guarded<'_>, policy: &Policy) -> Option<Finding> {
     Some(set.find(MISSING_CONTAINER, &["spec", "template", "spec", "containers"], message))
 }
 
-fn no_resources(set: &Guarded<'_>) -> Option<Finding> {
+fn no_resources(set: &Guarded<'_>) -> Option<Breach> {
     let (at, container) = set.hook_container(None)?;
     let has_memory = |resources: &Resources| resources.request("memory").is_some() || resources.limit("memory").is_some();
     // The containers of a pod share the resources that the pod itself has.
@@ -123,7 +123,7 @@ fn no_resources(set: &Guarded<'_>) -> Option<Finding> {
     })
 }
 
-fn resize_of_no_use(set: &Guarded<'_>, policy: &Policy) -> Vec<Finding> {
+fn resize_of_no_use(set: &Guarded<'_>, policy: &Policy) -> Vec<Breach> {
     let Some((at, container)) = set.hook_container(None) else { return Vec::new() };
     // The container is parsed as the controller's cache parses it.
     let Ok(spec) = serde_json::from_value::<ContainerSpec>(container.as_json().clone()) else { return Vec::new() };
@@ -144,7 +144,7 @@ fn resize_of_no_use(set: &Guarded<'_>, policy: &Policy) -> Vec<Finding> {
 }
 
 /// Reports an `init` that reads a configuration before an init container of the user has written it.
-fn init_too_early(set: &Guarded<'_>, policy: &Policy) -> Option<Finding> {
+fn init_too_early(set: &Guarded<'_>, policy: &Policy) -> Option<Breach> {
     let hook = policy.hooks.init.as_ref().filter(|_| policy.inject.init_order == InitOrder::First)?;
     let (_, container) = set.hook_container(hook.container.as_ref())?;
     let command = as_shell(&hook.program);
@@ -185,7 +185,7 @@ fn reads(line: &str, path: &str) -> bool {
     !line.starts_with('#') && !may_write && line.match_indices(path).any(|(at, _)| is_path(at))
 }
 
-fn own_startup_probe(set: &Guarded<'_>, policy: &Policy) -> Option<Finding> {
+fn own_startup_probe(set: &Guarded<'_>, policy: &Policy) -> Option<Breach> {
     let hook = policy.hooks.rejoin.as_ref().or(policy.hooks.join.as_ref());
     let (at, container) = set.hook_container(hook.and_then(|hook| hook.container.as_ref()))?;
     let probe = container.startup_probe().filter(|probe| !probe.is_empty())?;
@@ -198,7 +198,7 @@ fn own_startup_probe(set: &Guarded<'_>, policy: &Policy) -> Option<Finding> {
 }
 
 /// Reports a liveness probe that would restart a pod while a hook may still be running.
-fn liveness(set: &Guarded<'_>, policy: &Policy) -> Option<Finding> {
+fn liveness(set: &Guarded<'_>, policy: &Policy) -> Option<Breach> {
     let mut joining = policy.hooks.all().into_iter().filter(|(name, _)| HookKind::find(name).is_some_and(|terms| terms.joins()));
     joining.find_map(|(name, hook)| {
         let (at, container) = set.hook_container(hook.container.as_ref())?;

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use guardian_objects::{DisruptionBudget, Object, Service, StatefulSet};
 use guardian_policy::Policy;
 use guardian_policy::finding::Severity;
-use guardian_recognition::rules::{Objects, RULES};
+use guardian_recognition::rules::{Command, Objects, rule};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -57,7 +57,7 @@ impl Case {
         Self { set: BTreeMap::from([(path.to_owned(), value)]), ..Self::default() }
     }
 
-    fn check(&self) -> Vec<guardian_recognition::rules::Finding> {
+    fn check(&self) -> Vec<guardian_recognition::rules::Breach> {
         let mut set = json!({
             "apiVersion": "apps/v1", "kind": "StatefulSet",
             "metadata": {"name": "db", "labels": {"app": "db"}},
@@ -102,7 +102,7 @@ impl Case {
     }
 
     fn findings(&self) -> Vec<String> {
-        let text = |f: guardian_recognition::rules::Finding| {
+        let text = |f: guardian_recognition::rules::Breach| {
             format!("{} {:?} {}", f.rule.name, f.subject.object, f.subject.path.join(".")).trim_end().to_owned()
         };
         self.check().into_iter().map(text).collect()
@@ -159,7 +159,7 @@ fn each_rule_finds_what_it_is_for_and_nothing_close_to_it() {
         "policy-without-label",
     ];
     let tried: BTreeSet<&str> = cases.iter().flat_map(|case| &case.finds).filter_map(|found| found.split(' ').next()).collect();
-    let all: BTreeSet<&str> = RULES.iter().map(|rule| rule.name).filter(|name| !elsewhere.contains(name)).collect();
+    let all: BTreeSet<&str> = rule::of(Command::Lint).map(|rule| rule.name).filter(|name| !elsewhere.contains(name)).collect();
     assert_eq!(tried, all, "each rule is seen to fire");
 }
 
@@ -201,7 +201,7 @@ fn data_is_known_by_the_usual_names_of_its_directories() {
 #[test]
 fn a_rule_tells_its_level_in_a_word_and_where_to_read_more() {
     for (name, level) in [("two-budgets", "error"), ("several-policies", "warning"), ("not-guarded", "note")] {
-        let rule = RULES.iter().find(|rule| rule.name == name).unwrap();
+        let rule = rule::of(Command::Lint).find(|rule| rule.name == name).unwrap();
         assert_eq!((rule.level.as_str(), rule.link()), (level, format!("docs/lint.md#{name}")));
     }
 }

@@ -9,7 +9,7 @@ use guardian_hook::protocol::{EXIT_IF_EMPTY, FACTS};
 use guardian_ledger::loading::{DATABASE_VARIABLE, REPLACE_VARIABLE};
 use guardian_objects::names::{ALLOW_DATA_CHANGE_VARIABLE, DATA_FOLDER_VARIABLE};
 use guardian_policy::{HookKind, Policy, Program, StartedBy, nearest};
-use guardian_recognition::rules::objects::{Finding, Objects, Subject};
+use guardian_recognition::rules::objects::{Breach, Objects, Subject};
 use guardian_recognition::rules::rule::MISSING_VARIABLE;
 
 const PREFIX: &str = "GUARDIAN_";
@@ -36,7 +36,7 @@ const OF_COMMANDS: [&str; 4] = ["GUARDIAN_HOST", DATABASE_VARIABLE, REPLACE_VARI
 const OF_MIGRATIONS: [&str; 5] = [DIGESTS_VARIABLE, PROPERTIES_VARIABLE, MIGRATION_VARIABLE, HIDDEN_VARIABLE, FILE_VARIABLE];
 
 /// Reports each variable that a shell would find empty, once for each command.
-pub(super) fn check(policy: &Policy, subject: Subject, objects: &Objects<'_>) -> Vec<Finding> {
+pub(super) fn check(policy: &Policy, subject: Subject, objects: &Objects<'_>) -> Vec<Breach> {
     let mut findings = Vec::new();
     for (path, program) in policy.programs() {
         let given = given(&path);
@@ -168,7 +168,7 @@ mod tests {
     #[test]
     fn a_variable_counts_if_a_shell_expands_it_and_has_no_default() {
         let used = |text: &str| {
-            let program = Program::Script { name: "a.sh".to_owned(), text: format!("#!/bin/sh\n{text}") };
+            let program = Program::Script { name: "a.sh".to_owned(), text: format!("#!/bin/sh\n{text}").into() };
             used(&program).into_iter().map(|(name, has_default)| format!("{name} {has_default}")).collect::<Vec<_>>()
         };
         for text in
@@ -182,7 +182,7 @@ mod tests {
         for text in ["# $GUARDIAN_A", "\\$GUARDIAN_A", "env | grep GUARDIAN_A", "echo $GUARDIAN_"] {
             assert_eq!(used(text), [""; 0], "{text}");
         }
-        let python = Program::Script { name: "a.py".to_owned(), text: "#!/usr/bin/env python3\n'$GUARDIAN_A'".to_owned() };
+        let python = Program::Script { name: "a.py".to_owned(), text: "#!/usr/bin/env python3\n'$GUARDIAN_A'".into() };
         assert_eq!(super::used(&python), BTreeSet::new());
     }
 }

@@ -8,10 +8,11 @@ use guardian_policy::finding::{
     self, CANNOT_BE_BACKED_UP, DATA_NOT_ON_VOLUME, LOSES_WRITES, Line, NOT_CHECKED, NOT_PERSISTENT, Severity,
 };
 use guardian_policy::{Logic, Policy};
+use guardian_recognition::rules::rule;
 
-use super::backups::NO_BACKUP_FOUND;
-use super::data::{CRASH_LOSES_WRITES, IN_THAT_ORDER};
-use super::risk::{HIGH, MEDIUM, Risk, for_a_cache, risk};
+use super::data::IN_THAT_ORDER;
+use super::risk::risk_of;
+use super::risk::{HIGH, MEDIUM, Risk, for_a_cache};
 use super::subject::Subject;
 use super::{Database, Report, storage};
 use crate::draft::{self, Objects, Wishes};
@@ -103,8 +104,8 @@ impl Database {
         }
         if gaps.is_empty() && !answers.is_empty() && answers.iter().all(|answer| answer.preflight.is_some()) {
             // The servers know their settings better than the manifests do.
-            self.risks.retain(|risk| ![CRASH_LOSES_WRITES, NOT_PERSISTENT].contains(&risk.rule));
-            self.restart_empties = self.risks.iter().any(|risk| risk.rule == DATA_NOT_ON_VOLUME);
+            self.risks.retain(|risk| ![rule::CRASH_LOSES_WRITES, rule::NOT_PERSISTENT].contains(&risk.rule));
+            self.restart_empties = self.risks.iter().any(|risk| risk.rule == rule::DATA_NOT_ON_VOLUME);
         }
         for (line, pods) in findings {
             self.add_line(line, &pods);
@@ -126,13 +127,13 @@ impl Database {
         let rule = line.rule.unwrap_or_default();
         if rule == CANNOT_BE_BACKED_UP {
             // It matters only if nothing else makes backups.
-            let unprotected = self.risks.iter_mut().filter(|risk| risk.rule == NO_BACKUP_FOUND);
+            let unprotected = self.risks.iter_mut().filter(|risk| risk.rule == rule::NO_BACKUP_FOUND);
             unprotected.for_each(|risk| line.text.clone_into(&mut risk.remedy));
             return;
         }
         let is_loss = [DATA_NOT_ON_VOLUME, NOT_PERSISTENT, LOSES_WRITES].contains(&rule);
         self.restart_empties |= [DATA_NOT_ON_VOLUME, NOT_PERSISTENT].contains(&rule);
-        if is_loss && self.risks.iter().any(|risk| risk.rule == DATA_NOT_ON_VOLUME) {
+        if is_loss && self.risks.iter().any(|risk| risk.rule == rule::DATA_NOT_ON_VOLUME) {
             return;
         }
         let severity = if is_loss && self.cache { for_a_cache(line.weight()) } else { line.weight() };
@@ -140,7 +141,7 @@ impl Database {
         let is_redis = self.questions.as_ref().is_some_and(|questions| questions.is_redis);
         let more = if is_redis && [NOT_PERSISTENT, LOSES_WRITES].contains(&rule) { IN_THAT_ORDER } else { "" };
         let remedy = format!("{remedy} {more}");
-        self.risks.push(risk("preflight", severity, format!("{}: {consequence}.", listed(pods)), remedy.trim()));
+        self.risks.push(risk_of(severity, rule::PREFLIGHT, format!("{}: {consequence}.", listed(pods)), remedy.trim()));
     }
 }
 
@@ -169,5 +170,5 @@ fn fullest_disk(answers: &[Answer]) -> Option<Risk> {
     let ((percent, path), pod) = disks.max()?;
     let (_, severity) = FULL.into_iter().find(|(from, _)| percent >= *from)?;
     let consequence = format!("Writes fail when the disk is full, and {path} in {pod} is {percent} % full.");
-    Some(risk("disk-nearly-full", severity, consequence, "Enlarge the PVC, or delete data."))
+    Some(risk_of(severity, rule::DISK_NEARLY_FULL, consequence, "Enlarge the PVC, or delete data."))
 }

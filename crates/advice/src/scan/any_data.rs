@@ -1,11 +1,13 @@
 //! The advice for a StatefulSet with PVCs whose program is unknown. Nothing shows what its data is worth, so all risks are low.
 
 use guardian_objects::{Object, StatefulSet};
+use guardian_recognition::rules::rule;
 
 use super::availability;
 use super::backups::{self, Backups, Found};
 use super::inventory::{Inventory, Kind};
-use super::risk::{LOW, Risk, risk};
+use super::risk::risk_of;
+use super::risk::{LOW, Risk};
 use super::storage::{Folder, Storage, Volume, mounts};
 use super::workload::Workload;
 use crate::draft;
@@ -42,5 +44,5 @@ fn claims<'a>(workload: &Workload<'a>) -> Vec<Volume<'a>> {
 fn deleted_claims(set: &StatefulSet) -> Option<Risk> {
     let remedy = "Set persistentVolumeClaimRetentionPolicy.whenDeleted to Retain.";
     (set.retention_when_deleted() == "Delete")
-        .then(|| risk("volumes-deleted", LOW, "Deleting the StatefulSet deletes its PVCs.", remedy))
+        .then(|| risk_of(LOW, rule::VOLUMES_DELETED, "Deleting the StatefulSet deletes its PVCs.", remedy))
 }

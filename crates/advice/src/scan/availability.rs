@@ -5,11 +5,12 @@ use std::collections::BTreeSet;
 use guardian_objects::{ConfigMap, Container, DisruptionBudget, Pod, Probe, Service, names, share};
 use guardian_policy::Policy;
 use guardian_recognition::rules::availability::{allows_nothing, selects};
-use guardian_recognition::rules::rule::{SEPARATE_DATABASES, SERVICE_LEADS_TO_REPLICA};
+use guardian_recognition::rules::rule;
 use guardian_recognition::{Arrangement, Recognised};
 
 use super::inventory::Kind;
-use super::risk::{HIGH, LOW, MEDIUM, Risk, risk};
+use super::risk::risk_of;
+use super::risk::{HIGH, Risk, risk};
 use super::subject::Subject;
 use super::workload::{Workload, replicas_of};
 
@@ -46,7 +47,7 @@ fn clients(subject: &Subject<'_>) -> Option<Risk> {
         let consequence = format!("Some writes through the Service {service} fail, because it also leads to the replicas.");
         let remedy =
             format!("Give writers a Service that selects the primary, in a guarded StatefulSet by {}: primary.", names::ROLE);
-        return Some(risk(SERVICE_LEADS_TO_REPLICA.name, MEDIUM, consequence, remedy));
+        return Some(risk(rule::SERVICE_LEADS_TO_REPLICA, consequence, remedy));
     }
     // Hooks may form a cluster that the manifests do not show.
     let may_be_joined = subject.policy().map_or(subject.is_guarded(), |policy| !policy.is_basic());
@@ -55,7 +56,7 @@ fn clients(subject: &Subject<'_>) -> Option<Risk> {
         subject.replicas()
     );
     let is_divided = subject.found.runs_separate_servers(subject.set) && subject.sees_configuration() && !may_be_joined;
-    is_divided.then(|| risk(SEPARATE_DATABASES.name, HIGH, consequence, SEPARATE_DATABASES.remedy))
+    is_divided.then(|| risk_of(HIGH, rule::SEPARATE_DATABASES, consequence, rule::SEPARATE_DATABASES.remedy))
 }
 
 /// Only a pod shows its priority, because a cluster can have a default class.
@@ -63,7 +64,7 @@ pub(super) fn priority(subject: &Workload<'_>) -> Option<Risk> {
     let is_ordinary = |pod: &Pod| pod.spec().priority().is_some_and(|priority| priority <= 0);
     subject.pods(subject.set).into_iter().any(is_ordinary).then(|| {
         let consequence = "A full node can evict it as early as any other pod, because it has no priority.";
-        risk("no-priority", LOW, consequence, "Set priorityClassName, or restart it with the newest built-in policy, which does.")
+        risk(rule::NO_PRIORITY, consequence, "Set priorityClassName, or restart it with the newest built-in policy, which does.")
     })
 }
 
@@ -73,7 +74,7 @@ fn on_one_node(subject: &Subject<'_>) -> Option<Risk> {
     let node = nodes.first().filter(|node| !node.is_empty() && nodes.len() == 1 && pods.len() > 1)?;
     let consequence = format!("The loss of node {node} stops the whole database, because all {} pods run there.", pods.len());
     let remedy = "Spread the pods with a podAntiAffinity or topologySpreadConstraints.";
-    (subject.is_replicated() && !subject.found.has_only_replicas()).then(|| risk("all-on-one-node", MEDIUM, consequence, remedy))
+    (subject.is_replicated() && !subject.found.has_only_replicas()).then(|| risk(rule::ALL_ON_ONE_NODE, consequence, remedy))
 }
 
 pub(super) fn budget(subject: &Workload<'_>, is_replicated: bool) -> Option<Risk> {
@@ -87,7 +88,7 @@ pub(super) fn budget(subject: &Workload<'_>, is_replicated: bool) -> Option<Risk
         [] => {
             return (ours.is_empty() && is_replicated && lacks_budget(subject)).then(|| {
                 let consequence = "Drains of several nodes can evict all pods at once, because no PodDisruptionBudget was found.";
-                risk("no-budget", LOW, consequence, remedy)
+                risk(rule::NO_BUDGET, consequence, remedy)
             });
         }
         [only] => *only,
@@ -97,7 +98,7 @@ pub(super) fn budget(subject: &Workload<'_>, is_replicated: bool) -> Option<Risk
                 "A drain of its node never ends, because several PodDisruptionBudgets select the pods: {}.",
                 names.join(", ")
             );
-            return Some(risk("budget-blocks-drains", MEDIUM, consequence, remedy));
+            return Some(risk(rule::BUDGET_BLOCKS_DRAINS, consequence, remedy));
         }
     };
     let workloads = subject.around.iter().filter_map(|other| other.as_set_or_deployment());
@@ -106,7 +107,7 @@ pub(super) fn budget(subject: &Workload<'_>, is_replicated: bool) -> Option<Risk
     if let Some((field, value)) = allows_nothing(budget, pods) {
         let consequence =
             format!("A drain of its node never ends, because the PodDisruptionBudget {} has {field}: {value}.", budget.name());
-        return Some(risk("budget-blocks-drains", MEDIUM, consequence, remedy));
+        return Some(risk(rule::BUDGET_BLOCKS_DRAINS, consequence, remedy));
     }
     let allowed = match budget.max_unavailable().and_then(|amount| share(amount, pods)) {
         Some(unavailable) => unavailable,
@@ -118,7 +119,7 @@ pub(super) fn budget(subject: &Workload<'_>, is_replicated: bool) -> Option<Risk
         "Drains can evict {most} of its {own} pods at once, because the PodDisruptionBudget {} allows that.",
         budget.name()
     );
-    (is_replicated && most > 1 && most * 2 >= own).then(|| risk("budget-allows-too-much", MEDIUM, consequence, remedy))
+    (is_replicated && most > 1 && most * 2 >= own).then(|| risk(rule::BUDGET_ALLOWS_TOO_MUCH, consequence, remedy))
 }
 
 fn lacks_budget(subject: &Workload<'_>) -> bool {
@@ -147,7 +148,7 @@ fn update(subject: &Subject<'_>) -> Option<Risk> {
     };
     let consequence = format!("An update can stop the next pod before the last one has caught up, because {why}.");
     let remedy = format!("Let updates wait for replication: guardian guard {}", subject.arguments());
-    Some(risk("update-does-not-wait", MEDIUM, consequence, remedy))
+    Some(risk(rule::UPDATE_DOES_NOT_WAIT, consequence, remedy))
 }
 
 /// Whether a probe of this container may look at replication.

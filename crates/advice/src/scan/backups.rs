@@ -21,10 +21,11 @@ use std::collections::BTreeSet;
 use guardian_ledger::Ledger;
 use guardian_ledger::backup_steps::BACKUP;
 use guardian_objects::{ConfigMap, Container, EnvVar, Object};
+use guardian_recognition::rules::rule;
 use jobs::Jobs;
 
 use super::inventory::{Inventory, Kind, full_name};
-use super::risk::{HIGH, Risk, risk};
+use super::risk::{Risk, risk};
 use super::storage::Storage;
 use super::subject::{Subject, command_words};
 use super::workload::Workload;
@@ -45,9 +46,6 @@ const ARCHIVES: [&str; 9] = [
     "WAL_GS_BUCKET",
     "PGBACKREST_REPO1_S3_BUCKET",
 ];
-
-/// The rule of a database for which no backup was found.
-pub(super) const NO_BACKUP_FOUND: &str = "no-backup-found";
 
 /// Where a scan has looked, as far as it could.
 pub(super) fn places(inventory: &Inventory) -> Vec<&'static str> {
@@ -81,7 +79,7 @@ pub(super) fn missing(subject: &Subject<'_>) -> Option<Risk> {
 }
 
 pub(super) fn none_found(remedy: &str) -> Risk {
-    risk(NO_BACKUP_FOUND, HIGH, "No backup was found. Without one, deleted or damaged data cannot be brought back.", remedy)
+    risk(rule::NO_BACKUP_FOUND, "No backup was found. Without one, deleted or damaged data cannot be brought back.", remedy)
 }
 
 fn has_dumps(subject: &Subject<'_>) -> bool {

@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 
 use guardian_objects::retention::{self, WHEN_DELETED, WHEN_SCALED};
 use guardian_policy::Logic;
-use guardian_policy::finding::{DATA_NOT_ON_VOLUME, NOT_PERSISTENT};
 use guardian_recognition::Persistence;
+use guardian_recognition::rules::rule;
 
-use super::risk::{HIGH, LOW, MEDIUM, Risk, risk};
+use super::risk::risk_of;
+use super::risk::{MEDIUM, Risk, risk};
 use super::storage::{DataClaim, Storage};
 use super::subject::Subject;
 
-pub(super) const CRASH_LOSES_WRITES: &str = "crash-loses-writes";
 /// Follows the advice to turn on the append-only file of Redis.
 pub(super) const IN_THAT_ORDER: &str = "Do not skip CONFIG SET: a Redis that starts with appendonly yes and without that file starts empty, \
                              which destroys the data.";
@@ -23,7 +23,7 @@ pub(super) fn losses(subject: &Subject<'_>, storage: &Storage<'_>) -> Vec<Risk> 
         Some(why) => {
             let consequence = format!("A pod that is replaced starts without its data, because {why}.");
             let remedy = "Unless it is a cache, take a dump before anything restarts the pod. Then put the data on a PVC, and load the dump.";
-            vec![risk(DATA_NOT_ON_VOLUME, HIGH, consequence, remedy)]
+            vec![risk(rule::DATA_NOT_ON_VOLUME, consequence, remedy)]
         }
         None => {
             [claims_deleted(subject), claim_of_release(subject, storage), loses_writes(subject)].into_iter().flatten().collect()
@@ -45,7 +45,7 @@ fn claims_deleted(subject: &Subject<'_>) -> Option<Risk> {
         return None;
     };
     let consequence = format!("{when}, because persistentVolumeClaimRetentionPolicy.{field} is Delete.");
-    Some(risk("volumes-deleted", HIGH, consequence, "Set both fields of that policy to Retain."))
+    Some(risk(rule::VOLUMES_DELETED, consequence, "Set both fields of that policy to Retain."))
 }
 
 /// Helm deletes a PVC that is an object of the release. It leaves those alone that Kubernetes has made from a template.
@@ -63,7 +63,7 @@ fn claim_of_release(subject: &Subject<'_>, storage: &Storage<'_>) -> Option<Risk
     };
     let claim = storage.claims().filter(is_named).find(is_deleted)?;
     let consequence = format!("`helm uninstall` deletes the PVC {}, because it is part of a release.", claim.name);
-    Some(risk("volumes-deleted", HIGH, consequence, "Give it the annotation helm.sh/resource-policy: keep in the chart."))
+    Some(risk(rule::VOLUMES_DELETED, consequence, "Give it the annotation helm.sh/resource-policy: keep in the chart."))
 }
 
 fn loses_writes(subject: &Subject<'_>) -> Option<Risk> {
@@ -72,9 +72,9 @@ fn loses_writes(subject: &Subject<'_>) -> Option<Risk> {
         if subject.found.database.has(Logic::Redis) { format!("{} {IN_THAT_ORDER}", rules.remedy) } else { rules.remedy.clone() };
     Some(if saves_nothing(subject) {
         let consequence = "Each restart empties it, because the configuration has neither snapshots nor an append-only file.";
-        risk(NOT_PERSISTENT, HIGH, consequence, remedy)
+        risk(rule::NOT_PERSISTENT, consequence, remedy)
     } else {
-        risk(CRASH_LOSES_WRITES, MEDIUM, &rules.consequence, remedy)
+        risk_of(MEDIUM, rule::CRASH_LOSES_WRITES, &rules.consequence, remedy)
     })
 }
 
@@ -107,5 +107,5 @@ pub(super) fn cannot_grow(subject: &Subject<'_>, storage: &Storage<'_>) -> Optio
     let consequence =
         format!("A full disk cannot be enlarged, because the StorageClass {} does not allow volume expansion.", fixed.first()?);
     let remedy = "Set allowVolumeExpansion in that class if its driver supports it, or move the data to another class.";
-    Some(risk("disk-cannot-grow", LOW, consequence, remedy))
+    Some(risk(rule::DISK_CANNOT_GROW, consequence, remedy))
 }

@@ -2,13 +2,13 @@
 
 use guardian_objects::{Deployment, EnvVar, StatefulSet, share};
 use guardian_policy::Logic;
+use guardian_recognition::rules::rule;
 use guardian_recognition::{Recognised, support};
 
+use super::risk::risk_of;
 use super::risk::{HIGH, MEDIUM, Risk, risk};
 use super::storage::{Folder, Storage};
 use super::subject::{Subject, command_words, starts_as_its_image_does};
-
-const SECOND_SERVER: &str = "second-server-on-volume";
 
 /// Whether the recognised container is the server. Most Deployments with the name of a database in their image are its clients.
 pub(super) fn runs_server(found: &Recognised<'_>) -> bool {
@@ -46,7 +46,7 @@ pub(super) fn second_server(subject: &Subject<'_>, storage: &Storage<'_>) -> Opt
     if subject.replicas() > 1 && !is_exclusive && !shared.iter().all(|volume| volume.is_host_path) {
         let consequence =
             format!("Its {} servers share one volume, so they fail to start or damage the data.", subject.replicas());
-        return Some(risk(SECOND_SERVER, HIGH, consequence, remedy));
+        return Some(risk(rule::SECOND_SERVER_ON_VOLUME, consequence, remedy));
     }
     if deployment.strategy_type() == "Recreate" {
         return None;
@@ -56,7 +56,7 @@ pub(super) fn second_server(subject: &Subject<'_>, storage: &Storage<'_>) -> Opt
         let unavailable = deployment.max_unavailable();
         let stops_first = unavailable.is_some_and(|amount| share(amount, 100) >= Some(if amount.is_string() { 100 } else { 1 }));
         let consequence = "An update never ends, because the new pod waits for the volume that the old one keeps.";
-        return (!stops_first).then(|| risk(SECOND_SERVER, MEDIUM, consequence, remedy));
+        return (!stops_first).then(|| risk_of(MEDIUM, rule::SECOND_SERVER_ON_VOLUME, consequence, remedy));
     }
     // The lock file of PostgreSQL names a process, which another container cannot see.
     let (severity, harm) = if subject.found.database.has(Logic::Postgres) {
@@ -66,7 +66,7 @@ pub(super) fn second_server(subject: &Subject<'_>, storage: &Storage<'_>) -> Opt
     };
     let consequence =
         format!("An update can start a second server on the same volume, because the strategy is RollingUpdate. {harm}");
-    Some(risk(SECOND_SERVER, severity, consequence, remedy))
+    Some(risk_of(severity, rule::SECOND_SERVER_ON_VOLUME, consequence, remedy))
 }
 
 /// The pods of a StatefulSet share a PVC that the template names, unless each has a folder of its own there.
@@ -75,7 +75,7 @@ fn shared_claim(subject: &Subject<'_>, storage: &Storage<'_>) -> Option<Risk> {
     let is_shared = storage.folder == Folder::Certain && !has_own_folder && storage.each(|volume| volume.claims.len() == 1);
     let consequence = format!("Its {} servers share one PVC, so they fail to start or damage the data.", subject.replicas());
     let remedy = "Set replicas: 1, or give each pod a PVC from volumeClaimTemplates.";
-    (subject.replicas() > 1 && is_shared).then(|| risk(SECOND_SERVER, HIGH, consequence, remedy))
+    (subject.replicas() > 1 && is_shared).then(|| risk(rule::SECOND_SERVER_ON_VOLUME, consequence, remedy))
 }
 
 /// Whether a workload mounts a PVC.

@@ -1,9 +1,11 @@
 //! The risks that the image of a server shows: a tag that moves or was withdrawn, and a release that gets no more fixes.
 
 use guardian_policy::Logic;
+use guardian_recognition::rules::rule;
 use guardian_recognition::support::{self, Release};
 use jiff::civil::Date;
 
+use super::risk::risk_of;
 use super::risk::{LOW, MEDIUM, Risk, risk};
 use super::subject::Subject;
 
@@ -33,7 +35,7 @@ fn floating_tag(subject: &Subject<'_>) -> Option<Risk> {
         return None;
     };
     let consequence = format!("A new pod can get {what}, because the tag `{tag}` of its image moves.");
-    Some(risk("floating-tag", severity, consequence, "Name the exact version or a digest."))
+    Some(risk_of(severity, rule::FLOATING_TAG, consequence, "Name the exact version or a digest."))
 }
 
 fn frozen(subject: &Subject<'_>, today: Date) -> Option<Risk> {
@@ -43,13 +45,13 @@ fn frozen(subject: &Subject<'_>, today: Date) -> Option<Risk> {
     let name = container.image_name();
     let move_on = "Move to an image that is maintained. Most have another folder and user, so copy the data with a dump.";
     Some(frozen.moved_to.as_ref().map_or_else(
-        || risk("frozen-image", LOW, format!("The image {account}/{name} has got no security fixes since {since}."), move_on),
+        || risk(rule::FROZEN_IMAGE, format!("The image {account}/{name} has got no security fixes since {since}."), move_on),
         |other| {
             let consequence = format!(
                 "A pod may not start on a node that lacks its image, because the tags of {account}/{name} that name a version were \
                  withdrawn from {since} on."
             );
-            risk("withdrawn-image", MEDIUM, consequence, format!("For now, use {other}/{name} with the same tag, which gets no fixes."))
+            risk(rule::WITHDRAWN_IMAGE, consequence, format!("For now, use {other}/{name} with the same tag, which gets no fixes."))
         },
     ))
 }
@@ -67,5 +69,5 @@ fn end_of_life(subject: &Subject<'_>, today: Date) -> Option<Risk> {
     } else {
         "Take a backup, and upgrade in the steps that the database's manual allows."
     };
-    Some(risk("end-of-life", LOW, consequence, remedy))
+    Some(risk(rule::END_OF_LIFE, consequence, remedy))
 }

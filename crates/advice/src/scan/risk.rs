@@ -1,6 +1,7 @@
 //! What a scan finds: findings with the keys and words of its report.
 
-use guardian_policy::finding::{Finding, Severity};
+use guardian_policy::finding::Severity;
+use guardian_recognition::rules::{Finding, Rule};
 use serde::Serializer;
 use serde_json::json;
 
@@ -14,7 +15,7 @@ pub const LOW: Severity = Severity::Note;
 pub const SEVERITIES: [Severity; 3] = [HIGH, MEDIUM, LOW];
 
 /// A risk of one database. Its message says what can happen, and why.
-pub type Risk = Finding<&'static str, ()>;
+pub type Risk = Finding<()>;
 
 /// The name of a severity in a report.
 #[must_use]
@@ -26,7 +27,18 @@ pub const fn word(severity: Severity) -> &'static str {
     }
 }
 
-pub(super) fn risk(rule: &'static str, severity: Severity, consequence: impl Into<String>, remedy: impl Into<String>) -> Risk {
+/// A risk with the severity of its rule.
+pub(super) fn risk(rule: &'static Rule, consequence: impl Into<String>, remedy: impl Into<String>) -> Risk {
+    risk_of(rule.level, rule, consequence, remedy)
+}
+
+/// A risk whose severity depends on the database.
+pub(super) fn risk_of(
+    severity: Severity,
+    rule: &'static Rule,
+    consequence: impl Into<String>,
+    remedy: impl Into<String>,
+) -> Risk {
     Risk { rule, severity, subject: (), message: consequence.into(), remedy: remedy.into() }
 }
 
@@ -37,6 +49,6 @@ pub(super) const fn for_a_cache(severity: Severity) -> Severity {
 
 pub(super) fn serialize<S: Serializer>(risks: &[Risk], serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_seq(risks.iter().map(
-        |risk| json!({"rule": risk.rule, "severity": word(risk.severity), "consequence": risk.message, "remedy": risk.remedy}),
+        |risk| json!({"rule": risk.rule.name, "severity": word(risk.severity), "consequence": risk.message, "remedy": risk.remedy}),
     ))
 }

@@ -61,7 +61,7 @@ fn scan(inventory: &Inventory, will_ask: bool) -> Report {
 }
 
 fn rules(report: &Report) -> Vec<&'static str> {
-    report.databases[0].risks.iter().map(|risk| risk.rule).collect()
+    report.databases[0].risks.iter().map(|risk| risk.rule.name).collect()
 }
 
 fn rules_after(changes: &[(&str, Value)]) -> Vec<&'static str> {
@@ -242,7 +242,10 @@ fn a_data_folder_of_which_the_manifests_show_nothing_is_named_as_not_checked() {
 fn a_tag_that_names_only_the_major_version_of_postgres_moves() {
     for (tag, severity) in [("pg16", Some(LOW)), ("latest-pg16", Some(LOW)), ("latest", Some(MEDIUM)), ("0.8.0-pg16", None)] {
         let report = report_of(&[workload("StatefulSet", "db", &format!("image: 'pgvector/pgvector:{tag}'"))]);
-        assert_eq!(report.databases[0].risks.iter().find(|risk| risk.rule == "floating-tag").map(|risk| risk.severity), severity);
+        assert_eq!(
+            report.databases[0].risks.iter().find(|risk| risk.rule.name == "floating-tag").map(|risk| risk.severity),
+            severity
+        );
     }
 }
 
@@ -271,7 +274,7 @@ fn a_deployment_can_start_a_second_server_on_its_volume() {
         json_patch::merge(&mut object["spec"], &spec);
         let claim = json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data"}, "spec": {"accessModes": [mode]}});
         let report = report_of(&[object, claim]);
-        report.databases[0].risks.iter().find(|risk| risk.rule == "second-server-on-volume").map(|risk| risk.severity)
+        report.databases[0].risks.iter().find(|risk| risk.rule.name == "second-server-on-volume").map(|risk| risk.severity)
     };
     let (shared, exclusive) = ("ReadWriteOnce", "ReadWriteOncePod");
     assert_eq!(severity("Deployment", json!({}), shared), Some(HIGH));
@@ -392,7 +395,7 @@ fn an_unknown_program_gets_the_advice_for_any_data_as_low_risks() {
         changes.extend(lacking.iter().map(|object| (*object, json!({}))));
         let report = scan(&inventory(&changes), false);
         assert_eq!(report.count(LOW), report.left_out[0].risks.len());
-        Vec::from_iter(report.left_out[0].risks.iter().map(|risk| risk.rule))
+        Vec::from_iter(report.left_out[0].risks.iter().map(|risk| risk.rule.name))
     };
     let data = json!([{"name": "data", "mountPath": "/data"}]);
     assert_eq!(found(data.clone(), &[SNAPSHOT, "/1"]), ["no-backup-found", "no-budget"]);

@@ -2,15 +2,12 @@
 //! and nothing checked their StorageClass.
 
 use guardian_objects::{Claim, CronJob, Object, StatefulSet, Typed as _};
-use guardian_policy::finding::Finding;
+use guardian_recognition::rules::{Finding, rule};
 use serde_json::json;
 
 use super::detach::use_class;
 use super::{ClaimsIn, ClusterInfo, possible_claims};
 use crate::rescheduling::{OWN_FOLDERS, arguments};
-
-/// The name of the check.
-pub const CHECK: &str = "proofs";
 
 /// A running StatefulSet, with the PVCs of its namespace and the StorageClasses.
 #[derive(Clone, Copy, Debug)]
@@ -71,7 +68,7 @@ impl Proven<'_> {
              `guardian backup schedule`, apply the output, and set `suspend` to false",
             json!({"spec": {"suspend": true}})
         );
-        Some(Finding::error(CHECK, format!("{}/{}", self.set.namespace(), self.set.name()), message, remedy))
+        Some(Finding::error(rule::PROOFS, format!("{}/{}", self.set.namespace(), self.set.name()), message, remedy))
     }
 }
 

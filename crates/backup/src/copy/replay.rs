@@ -6,8 +6,8 @@ use guardian_objects::names::copies::restored_claim;
 use guardian_objects::pod_template::{self, fix_variables, with_only};
 use guardian_objects::{Claim, Container, EnvVar, Mount, Object, Pod, PodSpec, StatefulSet, Volume, names, ordinal, quantity};
 use guardian_policy::Logic;
-use guardian_policy::image_programs::{add_busybox, busybox_image};
 use guardian_recognition::Arrangement;
+use guardian_recognition::image_programs::{add_busybox, busybox_image};
 use serde_json::json;
 
 use super::Request;

@@ -171,12 +171,12 @@ impl DumpRestore<'_> {
         let pod = pod.name();
         ways.push(format!(
             "To keep the data of {pod}, run `guardian backup create -n {namespace} {set} --pod {pod}`, and restore that backup with \
-             `--of {namespace}/{set} --backup ID --set-aside --accept-loss`."
+             `--of {namespace}/{set} --backup ID --set-aside --accept-data-loss`."
         ));
         let others = Vec::from_iter(running.iter().map(|member| member.pod.name()).filter(|other| *other != pod));
         ways.extend((!others.is_empty()).then(|| format!("If its data is wrong, take that of {}.", others.join(" or "))));
         Err(format!(
-            "{pod} still runs, so it has newer data than the backup. {} To give those writes up, add --accept-loss",
+            "{pod} still runs, so it has newer data than the backup. {} To give those writes up, add --accept-data-loss",
             ways.join(" ")
         ))
     }

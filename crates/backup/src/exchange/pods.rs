@@ -7,8 +7,8 @@ use guardian_objects::pod_template::{fix_variables, volumes, with_only};
 use guardian_objects::{
     Amounts, Container, Mount, NamespaceLimits, NetworkPolicy, Pod, PodSpec, StatefulSet, Toleration, Volume, entries, names,
 };
-use guardian_policy::image_programs::add_busybox;
 use guardian_policy::{Hook, Policy, Program};
+use guardian_recognition::image_programs::add_busybox;
 use serde_json::json;
 
 use super::disk::{FOLDER, VolumeStep};

@@ -502,7 +502,7 @@ async fn questions_that_do_not_fit_into_one_request_come_in_several() {
     let (stage, begun) = (Stage::new(), Instant::now());
     let script = |n: u8| {
         let text = format!("#!/bin/sh\n{}", "x".repeat(64_000));
-        let program = Program::Script { name: "a".to_owned(), text };
+        let program = Program::Script { name: "a".to_owned(), text: text.into() };
         let (kind, every) = (MetricKind::Gauge, Duration::from_secs(15));
         let probe = Probe { program, ..probe() };
         let name = format!("m{n:02}");

@@ -19,7 +19,7 @@ use crate::pod::{PATIENCE_MS, Pod, UID, exited, until};
 
 /// A probe that runs a shell script in the directory of the pod; `metrics.NAME` is a gauge.
 fn asked(name: &str, every_ms: u64, text: &str) -> Repeated {
-    let program = Program::Script { name: "test.sh".into(), text: format!("#!/bin/sh\ncd \"$GUARDIAN_DIR\"\n{text}\n") };
+    let program = Program::Script { name: "test.sh".into(), text: format!("#!/bin/sh\ncd \"$GUARDIAN_DIR\"\n{text}\n").into() };
     let probe = Probe { name: name.into(), program, env: BTreeMap::new(), timeout_ms: PATIENCE_MS, max_output: MAX_ANSWER };
     let metric = name.strip_prefix("metrics.").map(|name| Family {
         name: name.into(),

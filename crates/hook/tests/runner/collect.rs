@@ -17,7 +17,7 @@ use crate::pod::{PATIENCE_MS, Pod, exited, until, with_hook};
 
 /// A shell script in the directory of the pod.
 fn probe(name: &str, text: &str) -> Probe {
-    let program = Program::Script { name: "test.sh".into(), text: format!("#!/bin/sh\ncd \"$GUARDIAN_DIR\"\n{text}\n") };
+    let program = Program::Script { name: "test.sh".into(), text: format!("#!/bin/sh\ncd \"$GUARDIAN_DIR\"\n{text}\n").into() };
     Probe { name: name.into(), program, env: BTreeMap::new(), timeout_ms: PATIENCE_MS, max_output: MAX_ANSWER }
 }
 

@@ -88,7 +88,7 @@ fn an_installation_that_cannot_be_right_says_why() {
 }
 
 fn climbing() -> Installed {
-    let program = Program::Script { name: "../pod.json".into(), text: String::new() };
+    let program = Program::Script { name: "../pod.json".into(), text: "".into() };
     let hook = InPodHook { program, timeout_ms: 1, env: BTreeMap::new(), on_failure: OnFailure::Block, only_checks: false };
     installed(BTreeMap::from([("init".into(), hook)]))
 }

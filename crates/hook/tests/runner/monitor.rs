@@ -12,7 +12,7 @@ use guardian_hook::protocol::{Collect, Collected, MAX_ANSWER, Monitor, Outcome, 
 use crate::pod::{PATIENCE_MS, Pod, exited, until};
 
 fn script(text: &str) -> Program {
-    Program::Script { name: "test.sh".into(), text: format!("#!/bin/sh\ncd \"$GUARDIAN_DIR\"\n{text}\n") }
+    Program::Script { name: "test.sh".into(), text: format!("#!/bin/sh\ncd \"$GUARDIAN_DIR\"\n{text}\n").into() }
 }
 
 fn probe(name: &str, text: &str) -> Probe {

@@ -66,7 +66,7 @@ fn a_caller_that_ignores_its_children_does_not_lose_their_exit_codes() {
 fn what_cannot_be_started_is_told_apart() {
     let pod = Pod::new();
     let not_found = |what: &str| RunResult::NotFound { what: what.into() };
-    let shebang = |id: &str, line: &str| request(id, Program::Script { name: "s".into(), text: format!("{line}\n") });
+    let shebang = |id: &str, line: &str| request(id, Program::Script { name: "s".into(), text: format!("{line}\n").into() });
     let in_run = |id: &str| pod.path(&format!("run/{id}.script")).display().to_string();
 
     assert_eq!(pod.run(&command("a", &["no-such-program"])).result, not_found("no-such-program in PATH"));

@@ -88,7 +88,7 @@ fn why_indispensable(observed: &Observed, ledger: &State, others: &[OtherMember]
         _ if ledger.data.has_only_replicas => WITHOUT_PRIMARY.to_owned(),
         Some(OtherMember { set: other, pod, .. }) => format!(
             "it is the primary, which would start empty. Its replica {pod} has the data: run `guardian backup create -n {namespace} {other} \
-             --pod {pod}`, and then `guardian restore dump -n {namespace} {} --of {namespace}/{other} --backup ID --set-aside --accept-loss`",
+             --pod {pod}`, and then `guardian restore dump -n {namespace} {} --of {namespace}/{other} --backup ID --set-aside --accept-data-loss`",
             set.name
         ),
         None => format!("it has the only copy of the data. {}", advice_to_set_aside(namespace, &set.name, "latest")),

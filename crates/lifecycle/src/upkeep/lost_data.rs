@@ -140,7 +140,7 @@ fn elsewhere(view: &View<'_>, ordinal: Option<u32>) -> Vec<String> {
     let can_dump = view.policy.is_some_and(|policy| policy.tasks.contains_key(guardian_policy::tasks::DUMP));
     let rescue = (can_dump && !replicas.is_empty()).then(|| {
         "A restore would replace that data too. To keep it, dump that replica with `guardian backup create --pod`, and restore that \
-         backup with `--set-aside --accept-loss`.".to_owned()
+         backup with `--set-aside --accept-data-loss`.".to_owned()
     });
     of_template.into_iter().chain(of_replicas).chain(rescue).collect()
 }

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use guardian_policy_text::shared;
 
-use super::tree::{Content, Node};
 use super::{OF_THE_EXAMPLE, error};
 use crate::problem::{PolicyError, Problem};
+use crate::tree::{Content, Node};
 
 /// Removes the part at a path such as `rules.NAME.until`.
 pub(super) fn take(node: &mut Node, path: &str) -> Option<Node> {

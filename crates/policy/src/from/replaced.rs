@@ -1,8 +1,8 @@
 //! Takes back what a built-in policy promises about its own commands, where the user has replaced them.
 
 use super::merge::take;
-use super::tree::{Content, Node};
 use crate::Data;
+use crate::tree::{Content, Node};
 
 /// The keys of a check on which its answer depends.
 const OF_THE_COMMAND: [&str; 4] = ["script", "command", "env", "container"];

@@ -6,9 +6,9 @@ use guardian_objects::is_dns_label;
 use guardian_policy_text::shared::SharedFunctions;
 
 use super::merge::merge;
-use super::tree::{Content, Node};
 use super::{Base, ShortForm, error};
 use crate::problem::{PolicyError, Problem};
+use crate::tree::{Content, Node};
 use crate::yaml::nearest;
 use crate::{Data, Engine, Kind, Setting};
 

@@ -1,9 +1,12 @@
 //! Programs: what can never run is an error; what can run, but hardly as it is meant, is a doubt.
 
+use encoding_rs::Encoding;
 use guardian_hook::protocol::Program;
 use guardian_objects::names::POLICY_KEY;
 use guardian_policy_text::shared::{self, SharedFunctions};
 use serde_saphyr::Location;
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use super::Check;
 use crate::limits::MAX_SCRIPT_BYTES;
@@ -63,7 +66,7 @@ impl Check<'_> {
         if let Some(doubt) = doubt_about_script(&name, &text) {
             self.doubt(path, at, doubt);
         }
-        Program::Script { text, name }
+        Program::Script { text: shared(&text), name }
     }
 
     /// The script with this key, as it is sent to a pod.
@@ -100,9 +103,22 @@ fn pieces<'s>(name: &str, stored: &'s str, functions: Option<&'s SharedFunctions
     }
 }
 
+/// Keeps each script once in memory. Those of a built-in policy take some hundred kilobytes, and a cluster can have thousands of policies.
+fn shared(text: &str) -> Arc<str> {
+    static SCRIPTS: Mutex<BTreeSet<Arc<str>>> = Mutex::new(BTreeSet::new());
+    let mut scripts = SCRIPTS.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(known) = scripts.get(text) {
+        return Arc::clone(known);
+    }
+    scripts.retain(|script| Arc::strong_count(script) > 1);
+    let new = Arc::<str>::from(text);
+    scripts.insert(Arc::clone(&new));
+    new
+}
+
 /// Why the first line names no interpreter.
 fn shebang(name: &str, text: &str) -> Option<Problem> {
-    if text.starts_with("\u{feff}#!") {
+    if Encoding::for_bom(text.as_bytes()).is_some() {
         return Some(Problem::ByteOrderMark(name.to_owned()));
     }
     let first = text.split('\n').next().unwrap_or_default();

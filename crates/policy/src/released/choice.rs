@@ -3,8 +3,9 @@
 use guardian_policy_text::shared;
 
 use super::{Obstacle, OldText, Text, mark_as_old};
-use crate::from::{Base, Node, Resolved, ShortForm, WrittenOut, take_part};
+use crate::from::{Base, Resolved, ShortForm, WrittenOut, take_part};
 use crate::problem::Invalid;
+use crate::tree::Node;
 
 /// These texts ignore `with.dataFolder` in places where the present ones rely on it. With a wrong value, no updated pod would start.
 const UNCHECKED_DATA_FOLDER: [(&str, usize); 2] = [("kafka", 1), ("mongodb", 1)];

@@ -118,7 +118,7 @@ impl Policy {
                 return None;
             }
             let has_it =
-                |version: &usize| Text::find(engine, *version).and_then(|old| old.whole_script(name)).as_ref() == Some(text);
+                |version: &usize| Text::find(engine, *version).and_then(|old| old.whole_script(name)).as_deref() == Some(&**text);
             let version = harm.versions.clone().rfind(has_it)?;
             Some(format!("its pods still have the hook {hook} of {engine}@{version}, which {}", harm.effect))
         })

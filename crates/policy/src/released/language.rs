@@ -2,8 +2,9 @@
 
 use guardian_objects::names::POLICY_KEY;
 
-use crate::from::{Base, Node, ShortForm};
+use crate::from::{Base, ShortForm};
 use crate::parse::parse_whole;
+use crate::tree::Node;
 use crate::{Data, MAX_POLICY_BYTES, size};
 
 /// The keys that the policy language has gained since 0.4.0. A test finds one that is missing here.

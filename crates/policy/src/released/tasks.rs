@@ -69,7 +69,7 @@ pub(crate) fn watch_programs(policy: &mut Policy) {
             && task.hook.is_built_in_backup_task()
             && let Program::Script { text, .. } = &mut task.hook.program
         {
-            *text = programs::watched(text);
+            *text = programs::watched(text).into();
         }
     }
 }

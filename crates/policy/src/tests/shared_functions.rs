@@ -24,7 +24,7 @@ fn parsed(body: &str, keys: &[(&str, &str)]) -> Result<Policy, String> {
 fn a_pod_gets_a_whole_script_however_the_functions_were_saved() {
     for functions in [ASK, ASK.trim_end(), &format!("\u{feff}#!/bin/sh\nother() {{ :; }}\n\n{ASK}")] {
         let policy = parsed(SHARING, &[("a.sh", SCRIPT), (shared::KEY, functions)]).unwrap();
-        let whole = Program::Script { name: "a.sh".to_owned(), text: format!("#!/bin/sh\n{ASK}ask\n") };
+        let whole = Program::Script { name: "a.sh".to_owned(), text: format!("#!/bin/sh\n{ASK}ask\n").into() };
         assert_eq!(*policy.programs()[0].1, whole);
     }
 }

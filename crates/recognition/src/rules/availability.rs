@@ -5,14 +5,14 @@ use guardian_objects::{DisruptionBudget, Texts, names, share};
 use guardian_policy::{Policy, Quorum, Selector};
 use serde_json::Value;
 
-use super::objects::{Finding, Guarded, Subject};
+use super::objects::{Breach, Guarded, Subject};
 use super::rule::{
     BELOW_MIN_REPLICAS, BUDGET_ALLOWS_NOTHING, LEAVE_BELOW_QUORUM, OWN_BUDGET_STAYS, QUORUM_IMPOSSIBLE, QUORUM_WITHOUT_ROOM,
     TWO_BUDGETS, UPDATE_STRATEGY_SHADOWED,
 };
 
 /// Finds the budgets and quorums that leave no pod free to go.
-pub fn check(set: &Guarded<'_>) -> Vec<Finding> {
+pub fn check(set: &Guarded<'_>) -> Vec<Breach> {
     let mut findings = budgets(set);
     let Some(policy) = set.policy else { return findings };
     findings.extend(quorum(set, policy));
@@ -22,7 +22,7 @@ pub fn check(set: &Guarded<'_>) -> Vec<Finding> {
     findings
 }
 
-fn budgets(set: &Guarded<'_>) -> Vec<Finding> {
+fn budgets(set: &Guarded<'_>) -> Vec<Breach> {
     let labels = set.pod_labels();
     // The guardian removes its own beside another one.
     let is_ours = |budget: &DisruptionBudget| budget.label_as_written(names::BUDGET).is_some();
@@ -79,7 +79,7 @@ pub fn allows_nothing(budget: &DisruptionBudget, replicas: u64) -> Option<(&'sta
     (share(least, replicas)? >= replicas).then(|| ("minAvailable", shown(least)))
 }
 
-fn quorum(set: &Guarded<'_>, policy: &Policy) -> Option<Finding> {
+fn quorum(set: &Guarded<'_>, policy: &Policy) -> Option<Breach> {
     let replicas = set.replicas();
     let quorum = policy.protect.quorum?.of(replicas);
     let rule = match quorum {
@@ -96,7 +96,7 @@ fn quorum(set: &Guarded<'_>, policy: &Policy) -> Option<Finding> {
     Some(set.find(rule, &["spec", "replicas"], message))
 }
 
-fn min_replicas(set: &Guarded<'_>, policy: &Policy) -> Option<Finding> {
+fn min_replicas(set: &Guarded<'_>, policy: &Policy) -> Option<Breach> {
     let (min, replicas) = (u64::from(policy.protect.min_replicas?), set.replicas());
     (replicas < min).then(|| {
         let message = format!(
@@ -109,7 +109,7 @@ fn min_replicas(set: &Guarded<'_>, policy: &Policy) -> Option<Finding> {
     })
 }
 
-fn leave(set: &Guarded<'_>, policy: &Policy) -> Option<Finding> {
+fn leave(set: &Guarded<'_>, policy: &Policy) -> Option<Breach> {
     policy.hooks.leave.as_ref()?;
     let Some(Quorum::Number(quorum)) = policy.protect.quorum else { return None };
     let min = policy.protect.min_replicas.unwrap_or(1);
@@ -124,7 +124,7 @@ fn leave(set: &Guarded<'_>, policy: &Policy) -> Option<Finding> {
     })
 }
 
-fn update(set: &Guarded<'_>, policy: &Policy) -> Option<Finding> {
+fn update(set: &Guarded<'_>, policy: &Policy) -> Option<Breach> {
     policy.update.as_ref()?;
     let partition = set.set.partition_as_written()?.as_u64().filter(|partition| *partition > 0)?;
     let message = format!(

@@ -6,13 +6,13 @@ use guardian_objects::{Container, Mount, StatefulSet, named, names, sends_to};
 use guardian_policy::{Engine, Kind, Logic, Need, Policy, Setting};
 
 use super::login::{has_only_password_hashes, has_only_unknown_root};
-use super::objects::{Finding, Guarded, Objects, Subject};
+use super::objects::{Breach, Guarded, Objects, Subject};
 use super::rule::{ENGINE_CANNOT_WORK, ENGINE_CHANGED, ENGINE_NEEDS, ENGINE_UNSAFE, SERVER_TOO_OLD};
 use crate::support::Release;
 use crate::{Arrangement, Database, MissingPrograms, SENTINEL_HOST, Settings, StoredData};
 
 /// Reports what keeps fixes from reaching the policy.
-pub fn changed(policy: &Policy, subject: Subject) -> Vec<Finding> {
+pub fn changed(policy: &Policy, subject: Subject) -> Vec<Breach> {
     let Some(origin) = &policy.origin else { return Vec::new() };
     let replaced = origin.replaced.iter().map(|script| {
         let message = format!("policy {} runs its own command in place of {script} of {}", policy.name, origin.engine);
@@ -24,7 +24,7 @@ pub fn changed(policy: &Policy, subject: Subject) -> Vec<Finding> {
 }
 
 /// Finds what the built-in policy needs, and the StatefulSet lacks.
-pub fn check(set: &Guarded<'_>, objects: &Objects<'_>) -> Vec<Finding> {
+pub fn check(set: &Guarded<'_>, objects: &Objects<'_>) -> Vec<Breach> {
     let origin = set.policy.and_then(Policy::unadapted_origin);
     let (Some(origin), Some((_, container))) = (origin, set.hook_container(None)) else { return Vec::new() };
     let Some(engine) = Engine::find(origin.engine) else { return Vec::new() };
@@ -62,7 +62,7 @@ pub fn check(set: &Guarded<'_>, objects: &Objects<'_>) -> Vec<Finding> {
 }
 
 /// Reports a server whose tag shows that it is older than the built-in policy supports.
-pub fn server_too_old(set: &Guarded<'_>) -> Option<Finding> {
+pub fn server_too_old(set: &Guarded<'_>) -> Option<Breach> {
     let engine = set.policy?.engine()?.name;
     let found = set.recognised()?;
     let release = Release::of(found.database, found.container)?;

@@ -2,7 +2,7 @@
 
 use guardian_policy::{Loss, Policy, TakeOver};
 
-use super::objects::{Finding, Guarded};
+use super::objects::{Breach, Guarded};
 use super::rule::{FAILOVER_IMPOSSIBLE, FAILOVER_WEAK, SECOND_FAILOVER};
 use crate::durability::needs_append_only_file;
 use crate::{Arrangement, Database, TURN_ON_APPEND_ONLY};
@@ -11,7 +11,7 @@ const STANDBYS: &str = "synchronous_standby_names";
 const MIN_REPLICAS: &str = "min-replicas-to-write";
 
 /// Finds what would keep a replica from taking over.
-pub fn check(set: &Guarded<'_>) -> Vec<Finding> {
+pub fn check(set: &Guarded<'_>) -> Vec<Breach> {
     let Some(rules) = set.policy.and_then(Policy::take_over) else { return Vec::new() };
     let name = set.name;
     let words = words(set);

@@ -4,16 +4,16 @@
 
 use guardian_objects::{Service, names, sends_to};
 
-use super::objects::{Finding, Guarded, Subject, in_container};
+use super::objects::{Breach, Guarded, Subject, in_container};
 use super::rule::{ENGINE_CONFLICT, PINNED_SERVICE, WRONG_DATABASE};
 use crate::{Database, SENTINEL_HOST};
 
 /// Reports a built-in policy that cannot be used at all. Nothing else about such a pair is of interest.
-pub fn check(set: &Guarded<'_>) -> Option<Finding> {
+pub fn check(set: &Guarded<'_>) -> Option<Breach> {
     wrong_database(set).or_else(|| wrong_container(set)).or_else(|| conflict(set))
 }
 
-fn wrong_database(set: &Guarded<'_>) -> Option<Finding> {
+fn wrong_database(set: &Guarded<'_>) -> Option<Breach> {
     let policy = set.policy?;
     let engine = policy.engine()?.name;
     let (wanted, runs) = (Database::of_engine(engine)?.title(), crate::another_database(engine, set.set)?);
@@ -21,7 +21,7 @@ fn wrong_database(set: &Guarded<'_>) -> Option<Finding> {
     Some(set.find(WRONG_DATABASE, &["metadata", "labels"], message))
 }
 
-fn wrong_container(set: &Guarded<'_>) -> Option<Finding> {
+fn wrong_container(set: &Guarded<'_>) -> Option<Breach> {
     let policy = set.policy?;
     let found = set.recognised()?;
     let wanted = Database::of_engine(policy.unadapted_origin()?.engine)?;
@@ -39,7 +39,7 @@ fn wrong_container(set: &Guarded<'_>) -> Option<Finding> {
 }
 
 /// A copy without `copyOf` whose scripts were changed is not judged, because its owner may have adapted it to the chart.
-fn conflict(set: &Guarded<'_>) -> Option<Finding> {
+fn conflict(set: &Guarded<'_>) -> Option<Breach> {
     let (origin, found) = (set.policy?.unadapted_origin()?, set.recognised()?);
     let why = found.conflict(origin.engine).filter(|_| !origin.with.contains_key(SENTINEL_HOST))?;
     let instead = found.basic().map_or_else(|_| "exclude it from the policy".to_owned(), |it| format!("use {}", it.name));
@@ -48,7 +48,7 @@ fn conflict(set: &Guarded<'_>) -> Option<Finding> {
 }
 
 /// Reports a Service for writers that stays with the first pod when the policy moves the primary away from it.
-pub fn pinned_service(set: &Guarded<'_>) -> Option<Finding> {
+pub fn pinned_service(set: &Guarded<'_>) -> Option<Breach> {
     let moves_role = set.policy.filter(|policy| policy.hooks.switchover.is_some() || policy.hooks.failover.is_some());
     // The clients of the other databases find the primary themselves, and a basic policy only asks the chart's own manager.
     let needs_primary = !set.recognised()?.database.description.replica_with.is_empty();

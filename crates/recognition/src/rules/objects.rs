@@ -4,11 +4,11 @@ use std::borrow::Cow;
 use std::cell::OnceCell;
 
 use guardian_objects::{Container, DisruptionBudget, Object, Service, StatefulSet, Texts};
-use guardian_policy::{Policy, Program, finding, opt_out};
+use guardian_policy::{Policy, Program, opt_out};
 use serde_json::Value;
 
+use super::Rule;
 use super::index::{Index, Near};
-use super::rule::Rule;
 use crate::{Recognised, Settings};
 
 /// The objects of one namespace that were given. Others may exist in the cluster.
@@ -81,14 +81,14 @@ pub struct Place {
     pub path: Vec<String>,
 }
 
-/// Something that a rule has found.
-pub type Finding = finding::Finding<&'static Rule, Place>;
+/// A finding at a place in a manifest.
+pub type Breach = super::Finding<Place>;
 
 impl Rule {
     /// A finding of this rule at a path in an object.
-    pub fn finding(&'static self, object: Subject, path: &[&str], message: String) -> Finding {
+    pub fn finding(&'static self, object: Subject, path: &[&str], message: String) -> Breach {
         let subject = Place { object, path: path.iter().map(ToString::to_string).collect() };
-        Finding { rule: self, severity: self.level, subject, message, remedy: self.remedy.to_owned() }
+        Breach { rule: self, severity: self.level, subject, message, remedy: self.remedy.to_owned() }
     }
 }
 
@@ -167,7 +167,7 @@ impl<'a> Guarded<'a> {
     }
 
     /// A finding at a path in this StatefulSet.
-    pub fn find(&self, rule: &'static Rule, path: &[&str], message: String) -> Finding {
+    pub fn find(&self, rule: &'static Rule, path: &[&str], message: String) -> Breach {
         rule.finding(Subject::Set(self.at), path, message)
     }
 
@@ -223,6 +223,6 @@ pub fn in_container<'p>(at: &'p str, rest: &[&'p str]) -> Vec<&'p str> {
 pub fn as_shell(program: &Program) -> Cow<'_, str> {
     match program {
         Program::Command(argv) => argv.join(" ").into(),
-        Program::Script { text, .. } => text.into(),
+        Program::Script { text, .. } => Cow::Borrowed(text),
     }
 }

@@ -3,7 +3,7 @@
 use guardian_objects::{Container, Probe};
 use guardian_policy::When;
 
-use super::objects::{Finding, Guarded, as_shell, in_container};
+use super::objects::{Breach, Guarded, as_shell, in_container};
 use super::rule::{
     ORDERED_READY_BOOTSTRAP, ORDERED_READY_MAJORITY, ORDERED_READY_POSITION, ORDERED_READY_PROBE, PROBE_NEEDS_BOOTSTRAP,
     UPDATE_BY_RECREATE,
@@ -33,8 +33,8 @@ const CREATED: [(&str, &str); 7] = [
 const JUDGES: [&str; 5] = ["quit", "exit", "throw", "grep", "test "];
 
 /// Finds what would keep the pods from starting in the order that the policy needs.
-pub fn check(set: &Guarded<'_>) -> Vec<Finding> {
-    let mut findings: Vec<Finding> = probe_needs_bootstrap(set).into_iter().collect();
+pub fn check(set: &Guarded<'_>) -> Vec<Breach> {
+    let mut findings: Vec<Breach> = probe_needs_bootstrap(set).into_iter().collect();
     let is_guarded = set.policy.and_then(|policy| policy.update.as_ref()).is_some_and(|update| !update.recreate);
     if is_guarded && set.set.strategy_type() == "Recreate" {
         let message = format!("StatefulSet {} has the update strategy Recreate, so no guarded update is possible", set.name);
@@ -61,7 +61,7 @@ pub fn check(set: &Guarded<'_>) -> Vec<Finding> {
 }
 
 /// Probes that depend on a pod which is created later. The first pod can depend on no other pod; a later one may depend on an earlier one.
-fn probes_of_peers(set: &Guarded<'_>) -> Vec<Finding> {
+fn probes_of_peers(set: &Guarded<'_>) -> Vec<Breach> {
     let mut findings = Vec::new();
     for (at, container) in set.containers() {
         for (probe, text) in probes_before_ready(container) {
@@ -80,7 +80,7 @@ fn probes_of_peers(set: &Guarded<'_>) -> Vec<Finding> {
 }
 
 /// Reports a probe that succeeds only after `bootstrap`, while that waits for it. With `readyAfter`, `bootstrap` does not, and another rule knows the rest.
-fn probe_needs_bootstrap(set: &Guarded<'_>) -> Option<Finding> {
+fn probe_needs_bootstrap(set: &Guarded<'_>) -> Option<Breach> {
     let policy = set.policy.filter(|policy| policy.ready_after.is_none())?;
     let bootstrap = policy.hooks.bootstrap.as_ref()?;
     let waits_for = if bootstrap.when == When::Ready {

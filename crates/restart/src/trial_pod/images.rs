@@ -7,7 +7,7 @@ use guardian_objects::{Container, Object, Pod, StatefulSet, names};
 use guardian_recognition::StoredData;
 use serde_json::json;
 
-use super::{NOT_PULLED, Outcome, pod, small};
+use super::{NOT_PULLED, Outcome, Size, pod};
 
 /// The trial for the restart of one ready pod.
 #[derive(Debug)]
@@ -32,19 +32,17 @@ impl<'a> ImageTrial<'a> {
     }
 
     /// A pod with one container for each of the user's images, with its own pull policy. No program of a database runs in it.
-    ///
-    /// With `is_small`, its containers take next to nothing of a quota. Otherwise, they get the defaults of a LimitRange.
     #[must_use]
-    pub fn manifest(&self, is_small: bool) -> Object {
+    pub fn manifest(&self, size: Size) -> Object {
         let own = self.set.pod_spec().all_containers().filter(|container| !names::INIT_CONTAINERS.contains(&container.name()));
         // The last container with an image stands for it, so the server's comes last.
         let by_image: BTreeMap<&str, &Container> =
             own.chain(self.server()).map(|container| (container.image(), container)).collect();
         let without_program = |container: &Container| {
-            let mut bare: Container = with_only(container, &["name", "image", "imagePullPolicy", "securityContext"]);
+            let mut bare: Container = with_only(container, &["name", "image", "imagePullPolicy", "securityContext", "resources"]);
             // The status names the image also if it lacks this program.
             bare.merge(&json!({"command": ["true"]}));
-            if is_small { small(&bare) } else { bare }
+            size.of(&bare)
         };
         let containers = Vec::from_iter(by_image.into_values().map(without_program));
         pod(self.set, &json!({"nodeName": self.restarted.node(), "containers": containers}))
@@ -130,7 +128,7 @@ mod tests {
     fn outcome(template_image: &str, statuses: &Value) -> Option<Outcome> {
         let (set, pod) = (set(template_image), running("postgres:latest"));
         let trial = ImageTrial::new(&set, &pod, &[]);
-        let mut stored = trial.manifest(true).into_json();
+        let mut stored = trial.manifest(Size::Small).into_json();
         stored["status"] = json!({"containerStatuses": statuses});
         trial.outcome(&Pod::from_json(stored))
     }
@@ -138,7 +136,7 @@ mod tests {
     #[test]
     fn the_pod_has_each_image_of_the_user_once_and_no_password() {
         let (set, pod) = (set("postgres:latest"), running("postgres:latest"));
-        let manifest = Pod::from_json(ImageTrial::new(&set, &pod, &[]).manifest(true).into_json());
+        let manifest = Pod::from_json(ImageTrial::new(&set, &pod, &[]).manifest(Size::Small).into_json());
         let images = Vec::from_iter(manifest.spec().containers().iter().map(|it| (it.name(), it.image_pull_policy())));
         assert_eq!(images, [("metrics", ""), ("db", "Always")]);
         assert!(!manifest.as_json().to_string().contains("secret"));

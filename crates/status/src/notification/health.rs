@@ -1,6 +1,6 @@
 //! Whether messages arrive, and whether the API server reaches the webhook. The controller stores that for `guardian check` and `status`.
 
-use guardian_policy::finding::Finding;
+use guardian_recognition::rules::{Finding, rule};
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
@@ -37,9 +37,6 @@ pub struct Failing {
 }
 
 impl Health {
-    /// The name of the check that fails if no message arrives.
-    pub const DELIVERY: &str = "notifications";
-
     /// Takes the result of a round that has read the problems, and has posted what was due.
     pub fn note_round(&mut self, result: Result<(), String>, now: Timestamp) {
         let since = self.delivery.as_ref().map_or(now, |failing| failing.since);
@@ -81,7 +78,7 @@ impl Health {
         let delivery = self.delivery.as_ref().filter(|_| self.keeps_failing(now)).map(|Failing { since, why }| {
             let message = format!("notifications have failed since {since:.0}, so the heartbeat has stopped: {why}");
             Finding::error(
-                Self::DELIVERY,
+                rule::NOTIFICATIONS,
                 format!("{installation}/guardian-controller"),
                 message,
                 "correct the Secret, or allow the receiver's port with `install --egress-ports` if a NetworkPolicy blocks it. Then test it: \
@@ -90,7 +87,7 @@ impl Health {
         });
         let webhook = self.webhook_unreachable.filter(|since| now.duration_since(*since) >= AFTER_RESTART).map(|since| {
             let message = format!("the API server has not reached it since {since:.0}, so nothing is refused");
-            Finding::error("webhook is called", format!("{installation}/guardian-webhook"), message, webhook::REMEDY)
+            Finding::error(rule::WEBHOOK_IS_CALLED, format!("{installation}/guardian-webhook"), message, webhook::REMEDY)
         });
         delivery.into_iter().chain(webhook).collect()
     }

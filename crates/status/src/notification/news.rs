@@ -3,13 +3,14 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use guardian_policy::finding::Severity;
 use jiff::{SignedDuration, Timestamp};
 
 use super::Observed;
 use super::format::Change;
 use super::message::Report;
 use super::tracked::{AllTracked, Effect, Key, Stage, Tracked, level};
-use crate::problem::{AFTER_RESTART, Entry, Problem, Severity};
+use crate::problem::{AFTER_RESTART, Entry, Problem};
 
 /// A critical problem is posted again after this time.
 const REMINDER: SignedDuration = SignedDuration::from_hours(24);
@@ -75,7 +76,7 @@ fn reason(problem: &Problem, tracked: &Tracked, now: Timestamp) -> Option<Reason
     if level(problem) > tracked.level || has_happened_again {
         return Some(Reason::News);
     }
-    (problem.severity == Severity::Critical && quiet_for >= REMINDER).then_some(Reason::Reminder)
+    (problem.severity == Severity::Error && quiet_for >= REMINDER).then_some(Reason::Reminder)
 }
 
 impl<'a> Known<'a> {
@@ -98,7 +99,7 @@ impl<'a> Known<'a> {
 
     fn as_neighbour(&self) -> String {
         let mut line = format!("On the same disk: `{}/{}`.", self.name, self.entry.kind.name());
-        let critical = self.entry.consequences.iter().filter(|effect| effect.severity == Severity::Critical);
+        let critical = self.entry.consequences.iter().filter(|effect| effect.severity == Severity::Error);
         let sentences = critical.map(|effect| effect.facts.as_str()).chain(self.entry.done());
         sentences.for_each(|sentence| line += &format!(" {sentence}"));
         line
@@ -132,7 +133,7 @@ impl<'a> Known<'a> {
             "Still open"
         };
         let effect = |problem: &'a Problem| self.tracked(problem).map(|(key, _)| (key, Effect::Posted { level: level(problem) }));
-        let is_critical = shown.severity() == Severity::Critical;
+        let is_critical = shown.severity() == Severity::Error;
         Some(Report {
             label,
             id: format!("{}/{}", self.name, shown.kind.name()),

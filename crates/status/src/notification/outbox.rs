@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use guardian_policy::finding::Severity;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
@@ -9,7 +10,7 @@ use super::message::Report;
 use super::observed::{Absence, Observed};
 use super::tracked::{AllTracked, Effect, Key, Stage, Tracked, level};
 use super::{ends, news};
-use crate::problem::{AFTER_WAIT, Kind, Problem, Severity, State};
+use crate::problem::{AFTER_WAIT, Kind, Problem, State};
 
 /// The annotations of an object can have 256 KiB. Further problems wait for their turn, and the less urgent ones leave room for the others.
 const MOST_BYTES: usize = 250_000;
@@ -52,9 +53,9 @@ impl Observed for Overflow {
 fn room_for(problem: &Problem) -> usize {
     match problem.severity {
         _ if problem.kind == Kind::TooManyProblems => usize::MAX,
-        Severity::Critical => MOST_BYTES,
-        Severity::Warning if problem.kind.patience() == Some(AFTER_WAIT) => MOST_BYTES_OF_WAITS,
-        Severity::Warning => MOST_BYTES_OF_WARNINGS,
+        Severity::Error => MOST_BYTES,
+        _ if problem.kind.patience() == Some(AFTER_WAIT) => MOST_BYTES_OF_WAITS,
+        _ => MOST_BYTES_OF_WARNINGS,
     }
 }
 

@@ -1,9 +1,10 @@
 mod incidents;
 
+use guardian_policy::finding::Severity;
 use jiff::{SignedDuration, Timestamp};
 
 use super::*;
-use crate::problem::{Kind, Problem, Severity, Subject};
+use crate::problem::{Kind, Problem, Subject};
 
 fn minute(number: i64) -> Timestamp {
     Timestamp::UNIX_EPOCH + SignedDuration::from_mins(number)
@@ -112,9 +113,9 @@ fn a_new_subject_or_a_higher_severity_is_posted_and_a_lower_one_is_not() {
         in_pods(&["db-0"], Severity::Warning),
         in_pods(&["db-0"], Severity::Warning),
         in_pods(&["db-0", "db-1"], Severity::Warning),
-        in_pods(&["db-0", "db-1"], Severity::Critical),
+        in_pods(&["db-0", "db-1"], Severity::Error),
         in_pods(&["db-0", "db-1"], Severity::Warning),
-        in_pods(&["db-0", "db-1"], Severity::Critical),
+        in_pods(&["db-0", "db-1"], Severity::Error),
     ];
     assert_eq!((0..).zip(&steps).map(|(now, set)| chat.letter(Some(set), minute(now))).collect::<String>(), "P.PP..");
 }

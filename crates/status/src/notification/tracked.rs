@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 
 use guardian_lifecycle::capacity::Shortage;
+use guardian_policy::finding::Severity;
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use super::observed::Absence;
-use crate::problem::{Kind, Problem, Severity};
+use crate::problem::{Kind, Problem};
 
 /// A problem has ended when it has been absent for this long.
 const ABSENT_FOR: SignedDuration = SignedDuration::from_secs(45);
@@ -64,7 +65,7 @@ pub(super) enum Effect {
 
 /// A problem is posted again when this rises.
 pub(super) fn level(problem: &Problem) -> u8 {
-    u8::from(problem.severity == Severity::Critical) + u8::from(problem.is_read_only)
+    u8::from(problem.severity == Severity::Error) + u8::from(problem.is_read_only)
 }
 
 impl Key {

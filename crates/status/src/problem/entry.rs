@@ -2,7 +2,7 @@
 
 use super::kind::Kind;
 use super::one::Problem;
-use super::severity::Severity;
+use guardian_policy::finding::Severity;
 
 /// The open problems of one kind that nothing explains, and those that they explain.
 #[derive(Debug)]
@@ -42,7 +42,7 @@ impl<'p> Entry<'p> {
     /// The severity of its worst problem.
     #[must_use]
     pub fn severity(&self) -> Severity {
-        self.problems().map(|problem| problem.severity).max().unwrap_or_default()
+        self.problems().map(|problem| problem.severity).min().unwrap_or(Severity::Warning)
     }
 
     /// What its worst problem means for the application.

@@ -1,11 +1,12 @@
 //! The kinds of problems.
 
 use guardian_lifecycle::capacity::Shortage;
+use guardian_policy::finding::Severity;
 use guardian_policy::reason::WaitReason;
 use jiff::SignedDuration;
 use serde::{Serialize, Serializer};
 
-use super::severity::{AFTER_REPAIR, AFTER_RESTART, AFTER_WAIT, Severity};
+use super::patience::{AFTER_REPAIR, AFTER_RESTART, AFTER_WAIT};
 use super::{holds, rules};
 
 macro_rules! kinds {
@@ -165,7 +166,7 @@ impl Kind {
                 | WaitReason::NotFenced
                 | WaitReason::RoleContested
                 | WaitReason::RoleMissing,
-            ) => Severity::Critical,
+            ) => Severity::Error,
             Self::Finding(rule) => rules::find(rule).map_or(Severity::Warning, |rule| rule.severity),
             _ => Severity::Warning,
         }

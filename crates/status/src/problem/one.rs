@@ -1,10 +1,13 @@
 //! One problem.
 
+use guardian_policy::finding::Severity;
 use jiff::{SignedDuration, Timestamp};
 use serde::Serialize;
+use serde::Serializer;
+use std::borrow::Borrow;
 
 use super::kind::Kind;
-use super::severity::{AFTER_RESTART, Severity};
+use super::patience::AFTER_RESTART;
 
 /// Each pod on the disk of a node is measured within this time.
 const ALL_PODS_MEASURED: SignedDuration = SignedDuration::from_secs(75);
@@ -17,7 +20,8 @@ pub struct Problem {
     pub kind: Kind,
     /// What has the problem.
     pub subject: Subject,
-    /// How urgent it is.
+    /// It is an error if the application is affected or data is at risk, and otherwise a warning.
+    #[serde(serialize_with = "severity_word")]
     pub severity: Severity,
     /// Whether it is still there.
     pub state: State,
@@ -60,6 +64,10 @@ pub enum State {
     Ended,
     /// Nothing shows whether it is still there.
     NotObserved,
+}
+
+fn severity_word<S: Serializer>(severity: impl Borrow<Severity>, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_str(if *severity.borrow() == Severity::Error { "critical" } else { "warning" })
 }
 
 impl Problem {
@@ -111,7 +119,7 @@ impl Problem {
     pub(crate) fn patience(&self) -> Option<SignedDuration> {
         match (self.severity, &self.kind) {
             (Severity::Warning, _) if self.subject.node.is_some() => Some(ALL_PODS_MEASURED),
-            (Severity::Critical, Kind::PodMissing | Kind::PodStuck) => Some(2 * AFTER_RESTART),
+            (Severity::Error, Kind::PodMissing | Kind::PodStuck) => Some(2 * AFTER_RESTART),
             (_, kind) => kind.patience(),
         }
     }

@@ -1,6 +1,6 @@
 //! What the findings of the built-in policies mean. A script's own text can name tables and users, so a message has these sentences instead.
 
-use super::Severity::{self, Critical, Warning};
+use guardian_policy::finding::Severity::{self, Error, Warning};
 
 pub(super) struct Rule {
     name: &'static str,
@@ -23,13 +23,13 @@ const RULES: [Rule; 33] = [
     rule("binary-logs-fill-volume", Warning, "Binary logs fill more than a quarter of the volume.", FILLS),
     rule(
         "checksum-failed",
-        Critical,
+        Error,
         "A page of the data has failed its checksum.",
         "Queries and backups that read this page fail.",
     ),
     rule(
         "collation-changed",
-        Critical,
+        Error,
         "The C library sorts text differently than when the indexes were built.",
         "Queries can miss rows until those indexes are rebuilt.",
     ),
@@ -39,11 +39,11 @@ const RULES: [Rule; 33] = [
         "All or nearly all connections are in use.",
         "New clients may be refused. Those that are connected keep working.",
     ),
-    rule("data-not-on-volume", Critical, "The data is on no PersistentVolume.", EMPTIES),
-    rule("not-persistent", Critical, "The server saves its data in no file.", EMPTIES),
+    rule("data-not-on-volume", Error, "The data is on no PersistentVolume.", EMPTIES),
+    rule("not-persistent", Error, "The server saves its data in no file.", EMPTIES),
     rule(
         "named-by-address",
-        Critical,
+        Error,
         "A member is registered under the IP address of its pod.",
         "The member will not survive its next restart, because the next pod has another address.",
     ),
@@ -78,7 +78,7 @@ const RULES: [Rule; 33] = [
         "A start on a full volume can delete WAL that is needed.",
     ),
     rule("orphaned-file", Warning, "A crash has left a large file that belongs to no table.", FILLS),
-    rule("password-rejected", Critical, "The server rejects a password that its pod has.", LOCKED_OUT),
+    rule("password-rejected", Error, "The server rejects a password that its pod has.", LOCKED_OUT),
     rule("primary-has-other-password", Warning, "The primary has another password than this pod.", LOCKED_OUT),
     rule("replica-behind", Warning, "The replica is far behind its primary.", STALE),
     rule("replica-disconnected", Warning, "The replica is not connected to its primary.", STALE),
@@ -86,11 +86,11 @@ const RULES: [Rule; 33] = [
     rule("not-replicating", Warning, "The replica does not replicate.", STALE),
     rule(
         "save-fails",
-        Critical,
+        Error,
         "Redis cannot save its data to the volume.",
         "Redis may refuse writes, and a restart loses the newest data.",
     ),
-    rule("slots-not-served", Critical, "A shard of Redis Cluster has no working primary.", "Its keys cannot be read or written."),
+    rule("slots-not-served", Error, "A shard of Redis Cluster has no working primary.", "Its keys cannot be read or written."),
     rule(
         "loses-writes",
         Warning,
@@ -107,11 +107,11 @@ const RULES: [Rule; 33] = [
     ),
     rule(
         "transaction-ids-running-out",
-        Critical,
+        Error,
         "A database has used more than half of its transaction IDs.",
         "PostgreSQL refuses writes before a wraparound.",
     ),
-    rule("two-primaries", Critical, "Two pods are primaries.", "Clients may write to two different servers."),
+    rule("two-primaries", Error, "Two pods are primaries.", "Clients may write to two different servers."),
     rule(
         "upgrade-skipped",
         Warning,
@@ -125,7 +125,7 @@ const RULES: [Rule; 33] = [
         "The guardian has lowered `wal_keep_size`, because the volume was nearly full.",
         "Point-in-time recovery may have a gap until the next base backup.",
     ),
-    rule("writes-refused", Critical, "The server refuses writes.", "Writes of the application fail."),
+    rule("writes-refused", Error, "The server refuses writes.", "Writes of the application fail."),
     rule("modules-loaded-twice", Warning, "Redis is told twice to load a module.", "The server may not start again."),
 ];
 

@@ -86,7 +86,7 @@ impl Store {
 }
 
 fn selector_of(review: &Review<'_>) -> Option<Selector> {
-    serde_json::from_str::<LabelSelector>(guardian_admission::selector(review)?).ok()?.try_into().ok()
+    serde_json::from_str::<LabelSelector>(&guardian_admission::selector(review)?).ok()?.try_into().ok()
 }
 
 fn is_orphan(metadata: &ObjectMeta) -> bool {

@@ -88,7 +88,7 @@ async fn the_newer_rows_of_a_replica_return_to_a_lost_primary_in_another_statefu
         site.shell("kubectl -n shop delete pvc data-mariadb-0 --wait=false; kubectl -n shop delete pod mariadb-0").await?.ok()?;
         site.until_status_says("mariadb", "does not start while mariadb-read-0 has the data").await?;
         site.shell("guardian data accept -n shop mariadb").await?.ok()?;
-        site.until_status_says("mariadb", "--set-aside --accept-loss").await?;
+        site.until_status_says("mariadb", "--set-aside --accept-data-loss").await?;
         // The replica notices the loss at the first write of the application.
         eventually("the empty primary answers", async || site.ask(0, "create database shop").await).await?;
         let status = until_reported(site, "mariadb-read", "mariadb-read-0", "may have newer rows").await?;

@@ -31,8 +31,8 @@ async fn restore_beside_replica(site: &Site<'_>, flags: &str) -> Outcome {
     site.damage().await?;
     site.until_status_says(site.database.set, "--set-aside").await?;
     let refused = site.guardian("restore dump", SET_ASIDE).await?;
-    assert_fails(&refused, &["still runs", &format!("--pod {}", site.pod(1)), "--accept-loss"]);
-    let restored = site.guardian("restore dump", &format!("{SET_ASIDE} --accept-loss {flags}")).await?.ok()?;
+    assert_fails(&refused, &["still runs", &format!("--pod {}", site.pod(1)), "--accept-data-loss"]);
+    let restored = site.guardian("restore dump", &format!("{SET_ASIDE} --accept-data-loss {flags}")).await?.ok()?;
     assert!(format!("{restored:?}").contains("has the restored data"), "{restored:?}");
     assert!(["you may not", "is forbidden"].iter().all(|words| !format!("{restored:?}").contains(words)), "{restored:?}");
     assert_eq!([site.rows(0).await?, site.rows(1).await?], [rows.clone(), rows]);

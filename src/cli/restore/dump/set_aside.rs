@@ -20,8 +20,8 @@ pub(in crate::cli::restore) struct Flags {
     #[arg(long, conflicts_with_all = ["to", "database"], group = "replacing")]
     pub(super) set_aside: bool,
     /// Set the files aside although a member still runs, which has newer data than the dump
-    #[arg(long, requires = "set_aside")]
-    accept_loss: bool,
+    #[arg(long, alias = "accept-loss", requires = "set_aside")]
+    accept_data_loss: bool,
     /// A further volume of the pods whose files are all the database's, such as one for its logs
     #[arg(long = "data-volume", value_name = "NAME", requires = "set_aside")]
     data_volumes: Vec<String>,
@@ -38,7 +38,7 @@ pub(super) async fn run(args: &Args, set: Set) -> Result<(), Failure> {
         backup: &args.backup,
         of: args.of.as_deref(),
         volumes: VolumeChoices { data: &args.aside.data_volumes, without: &args.without.volumes },
-        accepts_loss: args.aside.accept_loss,
+        accepts_loss: args.aside.accept_data_loss,
     };
     let result = match Box::pin(dump::repeat(&set, &request)).await? {
         Some(result) => result,
@@ -70,7 +70,7 @@ fn job_arguments(args: &Args, set: &Set) -> Vec<String> {
     words.extend(target::arguments(set));
     words.push(format!("--backup={}", args.backup));
     words.extend(args.of.iter().map(|of| format!("--of={of}")));
-    words.extend(args.aside.accept_loss.then(|| "--accept-loss".to_owned()));
+    words.extend(args.aside.accept_data_loss.then(|| "--accept-data-loss".to_owned()));
     words.extend(args.aside.data_volumes.iter().map(|volume| format!("--data-volume={volume}")));
     words.extend(args.without.volumes.iter().map(|volume| format!("--without-volume={volume}")));
     words

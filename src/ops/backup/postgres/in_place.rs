@@ -29,6 +29,7 @@ use crate::ops::backup::step::{interruptible, unless_stopped};
 use crate::ops::backup::upload::Upload;
 use crate::plumbing::cluster::{Cluster, call};
 use crate::plumbing::failure::Failure;
+use crate::plumbing::helper_pod::HelperPod;
 use crate::plumbing::ledger;
 use crate::plumbing::messages::printable;
 use crate::plumbing::runner::Runner;
@@ -71,10 +72,8 @@ impl InPlace<'_> {
         if cluster.read::<Pod>(namespace, name).await?.is_none() {
             set.into_iter().try_for_each(|set| FirstPod::of(&set.object)?.require_unmanaged())?;
             let image = cluster.image().await.unwrap_or_else(|| PLACEHOLDER.to_owned());
-            // A LimitRange may refuse a pod that takes nothing.
-            if pod::create(cluster, namespace, &placeholder(name, &image, Limits::NOTHING)).await.is_err() {
-                pod::create(cluster, namespace, &placeholder(name, &image, Limits::SMALL)).await?;
-            }
+            let [empty, small] = [Limits::NOTHING, Limits::SMALL].map(|limits| placeholder(name, &image, limits));
+            HelperPod { cluster, namespace, name }.create(&[&empty, &small]).await?;
         }
         let pod: Option<Pod> = cluster.read(namespace, name).await?;
         pod.filter(|pod| pod::is_for(pod, PLACEHOLDER)).ok_or_else(|| {
@@ -136,7 +135,7 @@ impl InPlace<'_> {
         let keeps_subscriptions = self.keeps_subscriptions;
         let shell = &DirectPath::to(&pod, self.source.cluster, namespace);
         let installed = match (Replayer { repository, shell, target: self.target, keeps_subscriptions }).install().await {
-            Err(error) => Err(pod.explain(error).await),
+            Err(error) => Err(pod.helper().explain(error).await),
             installed => installed,
         };
         installed.and(pod.remove().await)?;
@@ -199,7 +198,7 @@ impl InPlace<'_> {
         let Source { cluster, namespace, set: name, .. } = self.source;
         let data = self.target.data();
         if !is_released {
-            pod::delete(cluster, namespace, first, PLACEHOLDER).await?;
+            HelperPod { cluster, namespace, name: first }.delete((names::RESTORE, PLACEHOLDER), None).await?;
         }
         // Kubernetes tries ever more rarely to create a pod whose name is taken. A change of the StatefulSet makes it try at once.
         self.annotate(json!({RESTORED_TO: self.target.recovery.moment})).await?;

@@ -7,24 +7,21 @@ use guardian_backup::copy::{self, Purpose, REPLAY, REPLAY_CONTAINER, Replay, Req
 use guardian_backup::jobs::Limits;
 use guardian_backup::postgres::Recovery;
 use guardian_backup::postgres::placeholder::{PLACEHOLDER, placeholder};
-use guardian_cluster::if_unchanged;
-use guardian_objects::{Claim, Condition, ContainerStatus, Object, Pod, Refusal, named, names};
+use guardian_objects::{Claim, Object, Pod, Refusal, named, names};
 use serde_json::json;
-use tokio::time::Instant;
 
 use super::replay::Shell;
 use crate::ops::backup::upload::Upload;
-use crate::plumbing::cluster::{Cluster, call};
+use crate::plumbing::cluster::Cluster;
 use crate::plumbing::copy::{new_seed, planned, storage_classes};
 use crate::plumbing::failure::Failure;
+use crate::plumbing::helper_pod::HelperPod;
 use crate::plumbing::new_claims::NewClaims;
 use crate::plumbing::set::Set;
 use crate::plumbing::wait::{self, Found};
 
 /// How long a pod may take to start, or to go.
 pub(super) const START: Duration = Duration::from_mins(30);
-/// For this long, the scheduler's complaints only say that the volume is still being created.
-const USUAL_START: Duration = Duration::from_secs(30);
 /// Kubernetes counts what a ResourceQuota has left every five minutes, at the latest.
 const RECOUNT: Duration = Duration::from_mins(6);
 
@@ -64,6 +61,10 @@ impl<'a> ReplayPod<'a> {
         Ok(Self { cluster: &set.cluster, namespace, purpose: request.purpose, manifest, claim, class_remedy })
     }
 
+    pub(super) fn helper(&self) -> HelperPod<'_> {
+        HelperPod { cluster: self.cluster, namespace: self.namespace, name: self.name() }
+    }
+
     pub(super) fn use_image(&mut self, image: &str) {
         self.manifest.spec_mut().or_create().edit_all_containers(|container| {
             if container.name() != names::INIT_SHELL {
@@ -81,9 +82,9 @@ impl<'a> ReplayPod<'a> {
             }
             created?;
         } else {
-            self.within_quota(async || create(self.cluster, self.namespace, &self.manifest).await).await?;
+            self.within_quota(async || self.helper().create(&[&self.manifest]).await).await?;
         }
-        self.until_it_runs(START).await
+        self.helper().until_it_runs(START, |line| say!("{line}")).await
     }
 
     /// Creates a PVC, and the pod if that is empty. The PVC then ends with the pod.
@@ -100,8 +101,8 @@ impl<'a> ReplayPod<'a> {
         })
         .await?;
         let empty = self.new_claims().create(&FirstLook::with_one_pod(vec![claim.clone()], self.looking_pod())).await?;
-        create(cluster, namespace, &self.manifest).await?;
-        let pod: Pod = cluster.read(namespace, self.name()).await?.ok_or("the pod of the restore was deleted")?;
+        self.helper().create(&[&self.manifest]).await?;
+        let pod = self.helper().undisturbed().await?;
         let owner = json!({"apiVersion": "v1", "kind": "Pod", "name": pod.name(), "uid": pod.uid()});
         for claim in &empty {
             self.new_claims().release(claim, json!({"ownerReferences": [owner]})).await?;
@@ -117,30 +118,6 @@ impl<'a> ReplayPod<'a> {
         LookingPod::like(self.manifest.spec())
     }
 
-    pub(super) async fn until_it_runs(&self, within: Duration) -> Result<(), Failure> {
-        let began = Instant::now();
-        let name = self.name();
-        wait::until(&format!("the pod {name}"), within, async || {
-            let pod: Pod = self.cluster.read(self.namespace, name).await?.ok_or("the pod of the restore was deleted")?;
-            let status = pod.status_of(REPLAY_CONTAINER).unwrap_or(ContainerStatus::absent());
-            if status.termination().is_some() || pod.phase() == "Failed" {
-                let why = pod.status_message().unwrap_or("Its image needs sh and sleep");
-                return Err(format!("the pod {name} has ended. {why}").into());
-            }
-            if status.is_running() {
-                return Ok(Found::Done(()));
-            }
-            let why = match status.waiting_message() {
-                "" if began.elapsed() > USUAL_START => {
-                    pod.condition("PodScheduled").and_then(Condition::message).unwrap_or_default()
-                }
-                of_kubelet => of_kubelet,
-            };
-            Ok(Found::Pending(why.to_owned()))
-        })
-        .await
-    }
-
     /// Repeats something that creates a pod, until the ResourceQuota has room for that.
     pub(super) async fn within_quota<T>(&self, attempt: impl AsyncFn() -> Result<T, Failure>) -> Result<T, Failure> {
         wait::until("the ResourceQuota", RECOUNT, async || self.recount_if_refused(attempt().await).await).await
@@ -154,7 +131,7 @@ impl<'a> ReplayPod<'a> {
             Err(error) if self.purpose == Purpose::Recovery && exceeds_quota(&error) => {
                 let name = format!("{}-recount", self.name());
                 drop(cluster.create(namespace, &placeholder(&name, PLACEHOLDER, Limits::NOTHING)).await);
-                delete(cluster, namespace, &name, PLACEHOLDER).await?;
+                HelperPod { cluster, namespace, name: &name }.delete((names::RESTORE, PLACEHOLDER), None).await?;
                 Ok(Found::Pending(error.to_string()))
             }
             created => created.map(Found::Done),
@@ -163,16 +140,7 @@ impl<'a> ReplayPod<'a> {
 
     /// Deletes the pod, also one that an earlier restore has left, and waits until it is gone.
     pub(super) async fn remove(&self) -> Result<(), Failure> {
-        wait::until("the end of the pod", START, async || delete(self.cluster, self.namespace, self.name(), REPLAY).await).await
-    }
-
-    /// A step that was killed with its pod prints nothing, so this names the cause.
-    pub(super) async fn explain(&self, error: Failure) -> Failure {
-        let is_stopping = |pod: Pod| pod.is_deleted();
-        match self.cluster.read::<Pod>(self.namespace, self.name()).await.map(|pod| pod.is_none_or(is_stopping)) {
-            Ok(true) => format!("the pod {} was deleted during the restore", self.name()).into(),
-            _ => error,
-        }
+        self.helper().remove((names::RESTORE, REPLAY), START).await
     }
 }
 
@@ -195,30 +163,7 @@ fn exceeds_quota(error: &Failure) -> bool {
     error.refusal() == Some(Refusal::Quota) && error.code() != Some(409)
 }
 
-/// Kubernetes refuses pods until their ServiceAccount exists.
-pub(super) async fn create(cluster: &Cluster, namespace: &str, pod: &Pod) -> Result<(), Failure> {
-    wait::until("the pod's ServiceAccount", Duration::from_mins(2), async || match cluster.create(namespace, pod).await {
-        Err(error) if error.refusal() == Some(Refusal::ServiceAccount) => Ok(Found::Pending(error.to_string())),
-        created => created.map(Found::Done),
-    })
-    .await
-}
-
 /// Whether a pod belongs to a restore, and has this purpose there.
 pub(super) fn is_for(pod: &Pod, purpose: &str) -> bool {
     pod.label(names::RESTORE) == Some(purpose)
-}
-
-/// Deletes a pod of a restore that has this purpose, and no other pod. It is done once the pod is gone.
-pub(super) async fn delete(cluster: &Cluster, namespace: &str, name: &str, purpose: &str) -> Result<Found<()>, Failure> {
-    let Some(pod) = cluster.read::<Pod>(namespace, name).await? else { return Ok(Found::Done(())) };
-    if !is_for(&pod, purpose) {
-        return Err(format!("the pod {name} in {namespace} does not belong to a restore, and is left alone").into());
-    }
-    let api = cluster.api_for::<Pod>(namespace);
-    let only_this = if_unchanged(Some(pod.uid().to_owned()), None);
-    match call(format!("delete the pod {name}"), api.delete(name, &only_this)).await {
-        Err(error) if !matches!(error.code(), Some(404 | 409)) => Err(error),
-        _ => Ok(Found::when(false)),
-    }
 }

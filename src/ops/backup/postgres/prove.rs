@@ -70,7 +70,7 @@ async fn check(repository: &InRestic, pod: &ReplayPod<'_>, recovery: Recovery) -
     let target = Target::find(repository, recovery).await?;
     unless_stopped(repository.stop(), pod.create()).await?;
     match (Replayer { repository, shell: pod, target: &target, keeps_subscriptions: false }).prove().await {
-        Err(error) => Err(pod.explain(error).await),
+        Err(error) => Err(pod.helper().explain(error).await),
         proven => proven,
     }
 }

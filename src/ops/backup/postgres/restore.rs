@@ -86,7 +86,7 @@ impl Request<'_> {
             let (target, created) = tokio::join!(Target::find(repository, recovery), unless_stopped(stop, pod.create()));
             let (target, shell) = (&created.and(target)?, &DirectPath::to(&pod, cluster, namespace));
             match (Replayer { repository, shell, target, keeps_subscriptions }).restore().await {
-                Err(error) => Err(pod.explain(error).await),
+                Err(error) => Err(pod.helper().explain(error).await),
                 Ok(()) => Ok(target.data()),
             }
         });

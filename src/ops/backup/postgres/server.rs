@@ -40,7 +40,7 @@ impl Step {
     fn command(self, policy: &Policy, timeout: Option<Duration>) -> Result<Command, Failure> {
         postgres::require_postgres(policy)?;
         let mut hook = Hook {
-            program: Program::Script { name: "archive.sh".to_owned(), text: SCRIPT.to_owned() },
+            program: Program::Script { name: "archive.sh".to_owned(), text: SCRIPT.into() },
             target: Some(Target::Role("primary".to_owned())),
             when: When::Running,
             ..task::own(policy, DUMP)?.hook

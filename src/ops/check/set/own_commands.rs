@@ -7,16 +7,14 @@ use guardian_advice::authoring::{Format, Reading, Source};
 use guardian_ledger::Inspected;
 use guardian_objects::Pod;
 use guardian_policy::Condition;
-use guardian_policy::finding::{Finding, Severity};
+use guardian_policy::finding::Severity;
 use guardian_recognition::persistence::Volumes;
+use guardian_recognition::rules::{Finding, rule};
 
 use super::Subject;
 use crate::ops::check::findings::{self, shown};
 use crate::plumbing::exec::{self, Obstacle};
 use crate::plumbing::script::Script;
-
-const SYNTAX: &str = "syntax";
-const COMMAND: &str = "command";
 
 impl Subject<'_> {
     pub(super) async fn own_commands(&self, pods: &[Pod], roles: &BTreeMap<String, String>) -> Vec<Finding> {
@@ -40,7 +38,7 @@ impl Subject<'_> {
 
     async fn read(&self, pod: &Pod, reading: &Reading<'_>) -> Finding {
         let command = Script::reading(self.policy, reading);
-        let output = match self.run(COMMAND, pod, &command).await {
+        let output = match self.run(rule::COMMAND, pod, &command).await {
             Ok(output) => output,
             Err(failed) => {
                 return match self.excuse(pod, reading) {
@@ -54,14 +52,14 @@ impl Subject<'_> {
         if reading.format == Format::Inspection
             && let Some(outside) = self.folder_outside(pod, command.container_in(self.set), &output)
         {
-            return Finding { severity: Severity::Warning, ..Finding::ok(COMMAND, pod.name(), shown(&outside)) };
+            return Finding { severity: Severity::Warning, ..Finding::ok(rule::COMMAND, pod.name(), shown(&outside)) };
         }
         match reading.format.fault(&output) {
-            Some(fault) => Finding::error(COMMAND, pod.name(), shown(&fault), ""),
+            Some(fault) => Finding::error(rule::COMMAND, pod.name(), shown(&fault), ""),
             None if output.trim().is_empty() && reading.format != Format::Numbers => {
-                Finding { severity: Severity::Warning, ..Finding::ok(COMMAND, pod.name(), "it printed nothing") }
+                Finding { severity: Severity::Warning, ..Finding::ok(rule::COMMAND, pod.name(), "it printed nothing") }
             }
-            None => Finding::ok(COMMAND, pod.name(), "its output is valid"),
+            None => Finding::ok(rule::COMMAND, pod.name(), "its output is valid"),
         }
     }
 
@@ -110,17 +108,22 @@ impl Subject<'_> {
         if is_missing && !(takes_busybox && self.policy.inject.shell.is_some()) {
             let remedy =
                 "use a program of the image, or add `inject: {shell: busybox:1.37-musl}` to the policy, which provides `sh`";
-            return Finding::error(SYNTAX, name, format!("the container {container} has no {}", source.interpreter), remedy);
+            return Finding::error(
+                rule::SYNTAX,
+                name,
+                format!("the container {container} has no {}", source.interpreter),
+                remedy,
+            );
         }
         if is_missing && let Some(tools) = exec::tools(pod) {
             let interpreter = &format!("{tools}/sh");
             result = exec::test_syntax(self.set, pod_name, container, Source { interpreter, ..source }).await;
         }
         match result {
-            Ok(Some(complaint)) => Finding::error(SYNTAX, name, shown(&complaint), ""),
-            Ok(None) if source.shell().is_some() => Finding::ok(SYNTAX, name, "the pod's shell finds no error"),
-            Ok(None) => Finding::note(SYNTAX, name, "only shell scripts are parsed", "try it with `guardian run -f`"),
-            Err(error) => findings::not_run(SYNTAX, name, &error, true),
+            Ok(Some(complaint)) => Finding::error(rule::SYNTAX, name, shown(&complaint), ""),
+            Ok(None) if source.shell().is_some() => Finding::ok(rule::SYNTAX, name, "the pod's shell finds no error"),
+            Ok(None) => Finding::note(rule::SYNTAX, name, "only shell scripts are parsed", "try it with `guardian run -f`"),
+            Err(error) => findings::not_run(rule::SYNTAX, name, &error, true),
         }
     }
 }

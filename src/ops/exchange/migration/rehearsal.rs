@@ -6,13 +6,15 @@ use guardian_backup::exchange::DiskUsage;
 use guardian_backup::exchange::migration::{Report, Times};
 use guardian_cluster::exec::Usage;
 use guardian_objects::quantity::in_units;
+use guardian_policy::finding::Severity;
 use guardian_policy::tasks::{DUMP, LOAD, VERIFY};
+use guardian_recognition::rules::Finding;
 use tokio::io::{self, duplex};
 use tokio::time::Instant;
 use tokio_util::io::InspectReader;
 
 use super::{Migration, start};
-use crate::ops::check::{self, Check, State};
+use crate::ops::check;
 use crate::ops::exchange::database::{Database, Task};
 use crate::plumbing::exec::ExecError;
 use crate::plumbing::failure::Failure;
@@ -106,16 +108,16 @@ async fn fill_and_compare(old: &Database, new: &Database, options: &Migration<'_
 async fn check_new_database(new: &Database, report: &mut Report) -> Result<(), Failure> {
     let mut policy = new.policy.clone();
     policy.tasks.values_mut().for_each(|task| task.hook.timeout = task.hook.timeout.max(CHECKING));
-    for Check { name, state, message, remedy, .. } in check::against(&new.set, &policy).await? {
+    for Finding { rule, severity, message, remedy, .. } in check::against(&new.set, &policy).await? {
         // A command for the copy is of no use, because that is about to be deleted.
         let text = format!("{message} {remedy}");
         let text: String =
             text.split_inclusive(". ").filter(|sentence| !sentence.contains(&format!("-n {}", new.set.namespace))).collect();
-        let finding = format!("The check `{name}` in the new database says: {}", text.trim_end());
-        match state {
-            State::Failed => report.obstacles.push(finding),
-            State::Warning => say!("Warning: {}", printable(&finding)),
-            State::Ok | State::Skipped => {}
+        let finding = format!("The check `{}` in the new database says: {}", rule.name, text.trim_end());
+        match severity {
+            Severity::Error => report.obstacles.push(finding),
+            Severity::Warning => say!("Warning: {}", printable(&finding)),
+            Severity::Ok | Severity::Note => {}
         }
     }
     Ok(())

@@ -2,7 +2,7 @@
 
 use guardian_objects::{Mount, NamespaceLimits, Object, PodSpec, StatefulSet, names};
 use guardian_policy::Policy;
-use guardian_policy::image_programs::add_busybox;
+use guardian_recognition::image_programs::add_busybox;
 use guardian_recognition::{Arrangement, Recognised, recognise};
 use serde_json::json;
 

@@ -146,7 +146,7 @@ pub(crate) fn binary() -> PathBuf {
 
 /// A request with a shell script. It runs in the directory of the pod.
 pub(crate) fn script(run_id: &str, text: &str) -> Request {
-    let program = Program::Script { name: "test.sh".into(), text: format!("#!/bin/sh\ncd \"$GUARDIAN_DIR\"\n{text}\n") };
+    let program = Program::Script { name: "test.sh".into(), text: format!("#!/bin/sh\ncd \"$GUARDIAN_DIR\"\n{text}\n").into() };
     request(run_id, program)
 }
 
@@ -186,7 +186,8 @@ pub(crate) fn installed(hooks: BTreeMap<String, InPodHook>) -> Installed {
 
 /// An installation with one hook, a shell script.
 pub(crate) fn with_hook(name: &str, text: &str) -> Installed {
-    let program = Program::Script { name: format!("{name}.sh"), text: format!("#!/bin/sh\ncd \"$GUARDIAN_DIR\"\n{text}\n") };
+    let program =
+        Program::Script { name: format!("{name}.sh"), text: format!("#!/bin/sh\ncd \"$GUARDIAN_DIR\"\n{text}\n").into() };
     let hook =
         InPodHook { program, timeout_ms: PATIENCE_MS, env: BTreeMap::new(), on_failure: OnFailure::Continue, only_checks: false };
     installed(BTreeMap::from([(name.into(), hook)]))

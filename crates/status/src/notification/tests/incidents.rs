@@ -8,13 +8,14 @@ use guardian_ledger::PodUse;
 use guardian_lifecycle::capacity::Shortage;
 use guardian_objects::{Pod, StatefulSet, names};
 use guardian_policy::Thresholds;
+use guardian_policy::finding::Severity;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::{Value, json};
 
 use super::Chat;
 use crate::notification::Observed;
-use crate::problem::{Problem, Severity};
+use crate::problem::Problem;
 use crate::{Namespace, PodSummary, Policies, SetSummary, StoredLedger};
 
 const ROUND: SignedDuration = SignedDuration::from_secs(15);
@@ -272,7 +273,7 @@ fn the_last_measurements_are_no_problems_without_a_policy() {
 
 #[test]
 fn a_pod_that_is_refused_is_an_outage_if_no_other_one_is_ready() {
-    for (existing, expected) in [(1, Severity::Warning), (0, Severity::Critical)] {
+    for (existing, expected) in [(1, Severity::Warning), (0, Severity::Error)] {
         let mut incident = Incident::new();
         incident.pods.truncate(existing);
         incident.set["status"]["replicas"] = json!(existing);

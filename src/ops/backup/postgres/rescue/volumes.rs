@@ -7,14 +7,12 @@ use guardian_backup::jobs::Limits;
 use guardian_backup::postgres::rescue::{as_reader, pod_name};
 use guardian_objects::{Pod, names};
 use jiff::Timestamp;
-use kube::api::DeleteParams;
 
 use crate::ops::backup::damage;
-use crate::ops::backup::postgres::pod::{self, ReplayPod};
+use crate::ops::backup::postgres::pod::ReplayPod;
 use crate::ops::backup::postgres::replay::Shell as _;
 use crate::ops::backup::postgres::repository::Repository;
 use crate::ops::backup::step::unless_stopped;
-use crate::plumbing::cluster::call;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::set::Set;
 
@@ -58,33 +56,24 @@ async fn from_first_pod(set: &Set, node: Option<&str>, repository: &impl Reposit
     let request =
         Request::for_replay(Purpose::Recovery, Replay { namespace: &set.namespace, name: &name, user: "", least_size: 0 }, None);
     let pod = ReplayPod::of_request(set, &set.namespace, &request).await?;
-    let start = async |limits| {
-        remove(set, &pod).await?;
-        pod::create(&set.cluster, &set.namespace, &as_reader(&pod.manifest, node, limits)).await
-    };
     let rescue = async {
-        // A pod that asks for nothing fits into a full quota and onto a full node, but a LimitRange may refuse it.
-        if let Err(error) = start(Limits::NOTHING).await
-            && start(Limits::SMALL).await.is_err()
-        {
+        remove(&pod).await?;
+        let [empty, small] = [Limits::NOTHING, Limits::SMALL].map(|limits| as_reader(&pod.manifest, node, limits));
+        if let Err(error) = pod.helper().create(&[&empty, &small]).await {
             let save = format!("guardian backup transactions -n {} {}", set.namespace, set.name());
             let advice =
                 format!("If the quota is full, scale the StatefulSet to 0, run `{save}`, which saves the log, and scale it up");
             return Err(format!("{error}. {advice}").into());
         }
-        unless_stopped(repository.stop(), pod.until_it_runs(START)).await?;
+        unless_stopped(repository.stop(), pod.helper().until_it_runs(START, |line| say!("{line}"))).await?;
         super::from_volume(repository, set.uid(), &pod).await
     };
     let rescued = rescue.await;
-    remove(set, &pod).await.and(rescued)
+    remove(&pod).await.and(rescued)
 }
 
 /// The pod writes nothing, so its deletion need not wait for a node that may be down.
-async fn remove(set: &Set, pod: &ReplayPod<'_>) -> Result<(), Failure> {
-    let found: Option<Pod> = set.cluster.read(&set.namespace, pod.name()).await?;
-    if found.is_some_and(|found| pod::is_for(&found, REPLAY)) {
-        let pods = set.cluster.api_for::<Pod>(&set.namespace);
-        call(format!("delete the pod {}", pod.name()), pods.delete(pod.name(), &DeleteParams::default().grace_period(0))).await?;
-    }
+async fn remove(pod: &ReplayPod<'_>) -> Result<(), Failure> {
+    pod.helper().delete((names::RESTORE, REPLAY), Some(0)).await?;
     pod.remove().await
 }

@@ -7,13 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub use busybox::shell_container;
 pub use busybox::{add_busybox, busybox_image};
+use guardian_policy::finding::Severity;
+use guardian_policy::{Policy, Program};
 use guardian_policy_text::programs::{self, ImageProgram};
 
-use crate::finding::{Finding, Severity};
-use crate::{Policy, Program};
+use crate::rules::{Finding, rule};
 
-/// The name of the check.
-pub const CHECK: &str = "programs";
 /// The remedy for a pod that has yet to get the programs of `inject.shell`.
 pub const AFTER_RESTART: &str = "check again after the restart that adds the programs of `inject.shell`";
 
@@ -112,12 +111,12 @@ impl Needs {
         if !addable.is_empty() {
             let message = format!("the image lacks {}", names(&addable));
             findings.push(if busybox == BusyBox::Pending {
-                Finding::note(CHECK, pod, message, AFTER_RESTART)
+                Finding::note(rule::PROGRAMS, pod, message, AFTER_RESTART)
             } else {
                 let remedy = "add `inject: {shell: busybox:1.37-musl}` to the policy, and restart the pods";
                 let severity =
                     if addable.iter().all(|program| program.is_occasional()) { Severity::Warning } else { Severity::Error };
-                Finding { severity, ..Finding::error(CHECK, pod, message + ", which the policy's scripts need", remedy) }
+                Finding { severity, ..Finding::error(rule::PROGRAMS, pod, message + ", which the policy's scripts need", remedy) }
             });
         }
         for (programs, problem) in [(&others, "the image lacks"), (&faults.failing, "the container cannot run")] {
@@ -127,7 +126,7 @@ impl Needs {
             let message = format!("{problem} {}, which {scripts} need", names(programs));
             let finding = Finding {
                 severity,
-                ..Finding::error(CHECK, pod, message, "use another image, because `inject.shell` does not help")
+                ..Finding::error(rule::PROGRAMS, pod, message, "use another image, because `inject.shell` does not help")
             };
             findings.extend((!programs.is_empty()).then_some(finding));
         }
@@ -152,7 +151,7 @@ mod tests {
     use guardian_objects::names::POLICY_KEY;
 
     use super::*;
-    use crate::parse;
+    use guardian_policy::parse;
 
     fn needs_of(body: &str) -> Option<Needs> {
         let text = format!("apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\n{body}\n");

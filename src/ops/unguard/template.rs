@@ -1,22 +1,18 @@
-//! Removes what the webhook has written into a StatefulSet, after its namespace was disabled.
+//! Removes what the webhook has written into a StatefulSet that it no longer guards.
 
 use std::time::Duration;
 
-use guardian_admission::Patch;
 use guardian_cluster::managers;
 use guardian_objects::StatefulSet;
-use guardian_policy::Policy;
 use guardian_restart::first_restart;
-use serde_json::{Value, json};
+use json_patch::Patch;
+use serde_json::json;
 
-use crate::ops::check;
-use crate::ops::new::stored;
 use crate::plumbing::cluster::{Cluster, call};
-use crate::plumbing::emptied::{self, Outlook};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::set::Set;
 use crate::plumbing::wait::{Found, Wait};
-use crate::plumbing::{removal, restart, trial};
+use crate::plumbing::{removal, restart};
 
 /// Each API server notices only after a moment that a namespace is disabled: usually milliseconds, sometimes seconds. Until then, the webhook
 /// restores what is removed.
@@ -31,40 +27,11 @@ pub(crate) async fn guarded_sets(cluster: &Cluster, namespace: &str) -> Result<V
     Ok(sets)
 }
 
-/// What the restarts do to the data of these StatefulSets.
-pub(crate) async fn outlooks(cluster: &Cluster, namespace: &str, sets: &[StatefulSet]) -> Result<Vec<Outlook>, Failure> {
-    let mut all = Vec::new();
-    if sets.is_empty() {
-        return Ok(all);
-    }
-    let around = stored::objects(cluster, namespace).await?;
-    // The guardian may be uninstalled by now, and its approvals with it.
-    let policies = check::approved_policies(cluster, namespace).await.unwrap_or_default();
-    for object in sets {
-        let set = Set { cluster: cluster.clone(), namespace: namespace.to_owned(), object: object.clone(), is_dry_run: false };
-        let policy = Policy::choose_for(&policies, object).map(|(policy, _)| policy);
-        let restarts = |ordinal| !first_restart::is_on_delete(object) && first_restart::reaches(object, ordinal);
-        all.push(emptied::outlook(&set, policy, &around, restarts).await?);
-    }
-    Ok(all)
-}
-
-/// Fails if a pod of these StatefulSets would not get the image that it runs now.
-pub(crate) async fn require_images(sets: &[Set]) -> Result<(), Failure> {
-    for set in sets.iter().filter(|set| !first_restart::is_on_delete(&set.object)) {
-        let pods = set.view().await?.pods;
-        let restarted = pods.iter().filter(|(ordinal, _)| first_restart::reaches(&set.object, **ordinal));
-        let restarted = Vec::from_iter(restarted.map(|(_, pod)| pod.name().to_owned()));
-        trial::require_images(set, &restarted, &mut |progress| say!("{progress}")).await?;
-    }
-    Ok(())
-}
-
 /// Restores the user's template, and then the user's partition. In the other order, pods would first restart with the guardian's part.
-pub(crate) async fn eject(cluster: &Cluster, namespace: &str, set: &StatefulSet, accepts_outage: bool) -> Result<(), Failure> {
-    let named = Set { cluster: cluster.clone(), namespace: namespace.to_owned(), object: set.clone(), is_dry_run: false };
-    removal::keep_roles(&named, &cluster.services(namespace).await?, accepts_outage).await?;
-    restore_template(cluster, namespace, set.clone()).await?;
+pub(crate) async fn eject(set: &Set, accepts_outage: bool) -> Result<(), Failure> {
+    let Set { cluster, namespace, .. } = set;
+    removal::keep_roles(set, &cluster.services(namespace).await?, accepts_outage).await?;
+    restore_template(cluster, namespace, set.object.clone()).await?;
     let end_restart = async || {
         let set = Set::open(cluster, namespace, set.name()).await?;
         restart::end(&set, &set.object).await
@@ -73,7 +40,7 @@ pub(crate) async fn eject(cluster: &Cluster, namespace: &str, set: &StatefulSet,
     NOTICED.poll(|_| (), end_restart).await?.or_fail(|_| changing.to_owned())
 }
 
-pub(in crate::ops) async fn restore_template(cluster: &Cluster, namespace: &str, mut set: StatefulSet) -> Result<(), Failure> {
+pub(super) async fn restore_template(cluster: &Cluster, namespace: &str, mut set: StatefulSet) -> Result<(), Failure> {
     let name = set.name().to_owned();
     let mut before = set.object_meta();
     let mut conflicts = 0;
@@ -115,6 +82,6 @@ pub(in crate::ops) async fn restore_template(cluster: &Cluster, namespace: &str,
 /// Applies the patch to the version that was read, because positions in lists are valid only there.
 async fn apply(cluster: &Cluster, namespace: &str, set: &StatefulSet, patch: &Patch) -> Result<StatefulSet, Failure> {
     let mut operations = vec![json!({"op": "test", "path": "/metadata/resourceVersion", "value": set.resource_version()})];
-    operations.extend(serde_json::from_str::<Vec<Value>>(patch.json())?);
+    operations.extend(patch.iter().map(|operation| json!(operation)));
     cluster.patch(namespace, set.name(), serde_json::from_value(operations.into())?).await
 }

@@ -1,49 +1,41 @@
-//! A YAML document whose scalars stay as they were written, so that `1.10` is not `1.1` when it is written again.
+//! The YAML tree of a policy: how its parts are found and removed, and how it is written again.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use granit_parser::{Event, Parser, ScalarStyle, Span, StrInput};
+use std::collections::BTreeSet;
 
 use crate::limits::MAX_POLICY_BYTES;
+use crate::tree::{self, Content, Limits, Node, Position, Style};
 use crate::yaml::MAX_DEPTH;
 
 /// Line and column in the user's text; `None` for what an engine has written.
-pub(crate) type Place = Option<(u64, u64)>;
+pub(crate) type Place = Option<Position>;
 
-#[derive(Clone, Debug)]
-pub(crate) struct Node {
-    pub(crate) place: Place,
-    pub(crate) content: Content,
-}
-
-#[derive(Clone, Debug)]
-pub(crate) enum Content {
-    /// A scalar, and whether it has no quotes.
-    Text(String, bool),
-    List(Vec<Node>),
-    Map(Vec<(Node, Node)>),
-}
+/// The size of the text limits all that is no copy.
+const LIMITS: Limits = Limits { size: usize::MAX, when_too_large: "", copied: 64 * MAX_POLICY_BYTES, depth: MAX_DEPTH };
 
 impl Node {
     /// Reads the only document of a text. `None` for whatever the typed reader has a message for.
     pub(crate) fn read(text: &str, is_own: bool) -> Option<Self> {
-        let mut options = granit_parser::Options::default();
-        options.set_emit_comments(false);
-        let events = Parser::new_from_str_with_options(text.trim_start_matches('\u{feff}'), options);
-        let mut reader = Reader { events, is_own, anchors: BTreeMap::new(), left: MAX_POLICY_BYTES };
-        let mut document = None;
-        loop {
-            match reader.next()? {
-                (Event::StreamEnd { .. }, _) => return document,
-                (Event::StreamStart { .. } | Event::DocumentStart { .. } | Event::DocumentEnd { .. }, _) => {}
-                (event, span) if document.is_none() => document = Some(reader.node(event, &span, 0)?),
-                _ => return None,
+        let (document, _size) = tree::read(text, LIMITS).ok()?;
+        document?.with_merged_keys(is_own)
+    }
+
+    /// Adds to each mapping what `<<` names. Only the user's own text keeps its positions.
+    fn with_merged_keys(self, is_own: bool) -> Option<Self> {
+        let content = match self.content {
+            text @ Content::Text(..) => text,
+            Content::List(items) => {
+                Content::List(items.into_iter().map(|item| item.with_merged_keys(is_own)).collect::<Option<_>>()?)
             }
-        }
+            Content::Map(pairs) => {
+                let of_pair = |(key, value): (Self, Self)| key.with_merged_keys(is_own).zip(value.with_merged_keys(is_own));
+                Content::Map(members(pairs.into_iter().map(of_pair).collect::<Option<_>>()?)?)
+            }
+        };
+        Some(Self { place: if is_own { self.place } else { None }, content })
     }
 
     pub(crate) fn of(text: &str, is_plain: bool) -> Self {
-        Self { place: None, content: Content::Text(text.to_owned(), is_plain) }
+        Self { place: None, content: Content::Text(text.to_owned(), if is_plain { Style::Plain } else { Style::Quoted }) }
     }
 
     pub(crate) fn text(&self) -> Option<&str> {
@@ -51,7 +43,7 @@ impl Node {
     }
 
     pub(crate) fn is_null(&self) -> bool {
-        matches!(&self.content, Content::Text(text, true) if ["", "~", "null", "Null", "NULL"].contains(&text.as_str()))
+        matches!(&self.content, Content::Text(text, Style::Plain) if ["", "~", "null", "Null", "NULL"].contains(&text.as_str()))
     }
 
     /// The members of a mapping, or the items of a list with their `name`.
@@ -103,13 +95,6 @@ impl Node {
         }
     }
 
-    /// Its bytes and its depth.
-    fn size(&self) -> (usize, usize) {
-        let parts = self.parts().into_iter().map(|(name, part)| (name.len(), part.size()));
-        let own = (1 + self.text().map_or(0, str::len), 0);
-        parts.fold(own, |all, (name, (bytes, depth))| (all.0 + name + bytes, all.1.max(depth + 1)))
-    }
-
     /// Appends its lines in block style, each with the places of its key and its value. The digests of numbered policies
     /// depend on this format.
     pub(crate) fn write(&self, indent: usize, lines: &mut Vec<(String, [Place; 2])>) {
@@ -138,7 +123,7 @@ impl Node {
 
     fn on_one_line(&self) -> Option<String> {
         match &self.content {
-            Content::Text(text, true) if !text.is_empty() && text != "-" && !text.contains('\n') => Some(text.clone()),
+            Content::Text(text, Style::Plain) if !text.is_empty() && text != "-" && !text.contains('\n') => Some(text.clone()),
             Content::Text(text, _) => {
                 let escaped = |c: char| match c {
                     '"' | '\\' => format!("\\{c}"),
@@ -156,64 +141,17 @@ impl Node {
     }
 }
 
-struct Reader<'t> {
-    events: Parser<'t, StrInput<'t>>,
-    is_own: bool,
-    anchors: BTreeMap<usize, Node>,
-    /// The bytes that anchors and aliases may still copy.
-    left: usize,
-}
-
-impl<'t> Reader<'t> {
-    fn next(&mut self) -> Option<(Event<'t>, Span)> {
-        self.events.next_event()?.ok()
-    }
-
-    fn node(&mut self, event: Event<'t>, span: &Span, depth: usize) -> Option<Node> {
-        let (content, anchor) = match event {
-            _ if depth > MAX_DEPTH => return None,
-            Event::Scalar { value: text, style, anchor_id: anchor, tag, .. } => {
-                (Content::Text(text.into_owned(), matches!(style, ScalarStyle::Plain { .. }) && tag.is_none()), anchor)
-            }
-            Event::SequenceStart { anchor_id: anchor, .. } => (Content::List(self.items(depth)?), anchor),
-            Event::MappingStart { anchor_id: anchor, .. } => (Content::Map(members(self.items(depth)?)?), anchor),
-            Event::Alias { anchor_id: anchor, .. } => {
-                let node = self.anchors.get(&anchor)?;
-                let (bytes, more) = node.size();
-                self.left = self.left.checked_sub(bytes).filter(|_| depth + more <= MAX_DEPTH)?;
-                (node.content.clone(), 0)
-            }
-            _ => return None,
-        };
-        let node = Node { place: self.is_own.then(|| (span.start.line() as u64, span.start.col() as u64 + 1)), content };
-        if anchor != 0 {
-            self.left = self.left.checked_sub(node.size().0)?;
-            self.anchors.insert(anchor, node.clone());
-        }
-        Some(node)
-    }
-
-    /// The values up to the end of a list or a mapping.
-    fn items(&mut self, depth: usize) -> Option<Vec<Node>> {
-        let mut items = Vec::new();
-        loop {
-            match self.next()? {
-                (Event::SequenceEnd { .. } | Event::MappingEnd { .. }, _) => return Some(items),
-                (event, span) => items.push(self.node(event, &span, depth + 1)?),
-            }
-        }
-    }
-}
-
-/// Pairs keys with their values, and adds what `<<` names. `None` if a key is there twice.
-fn members(items: Vec<Node>) -> Option<Vec<(Node, Node)>> {
-    let (mut items, mut members, mut merged, mut keys) = (items.into_iter(), Vec::new(), Vec::new(), BTreeSet::new());
-    while let Some((key, value)) = items.next().zip(items.next()) {
+/// Adds what `<<` names. `None` if a key is there twice.
+fn members(pairs: Vec<(Node, Node)>) -> Option<Vec<(Node, Node)>> {
+    let mut members = Vec::new();
+    let mut merged = Vec::new();
+    let mut keys = BTreeSet::new();
+    for (key, value) in pairs {
         match (&key.content, value.content) {
-            (Content::Text(text, true), Content::List(maps)) if text == "<<" => {
+            (Content::Text(text, Style::Plain), Content::List(maps)) if text == "<<" => {
                 merged.extend(maps.into_iter().map(|map| map.content));
             }
-            (Content::Text(text, true), map) if text == "<<" => merged.push(map),
+            (Content::Text(text, Style::Plain), map) if text == "<<" => merged.push(map),
             (_, content) => {
                 keys.insert(key.text()?.to_owned()).then_some(())?;
                 members.push((key, Node { place: value.place, content }));

@@ -1,0 +1,47 @@
+//! An object in a request, which is parsed when it is first needed, and only if its tree fits into the webhook's memory.
+
+use std::sync::OnceLock;
+
+use serde_json::Value;
+use serde_json::value::RawValue;
+
+use super::shape::ShapeError;
+
+/// The most memory that the tree of one object may take. That of a large chart takes less than 1 MiB.
+pub const MAX_TREE: usize = 20 << 20;
+/// The smallest node of a map, which an object with any member needs.
+const BYTES_PER_OBJECT: usize = 640;
+/// A key and a value, or an item of a list with its spare room.
+const BYTES_PER_VALUE: usize = 128;
+
+#[derive(Debug)]
+pub(super) struct LazyObject<'a> {
+    pub(super) text: &'a str,
+    /// An upper bound for the memory of its tree, in bytes.
+    pub(super) tree_size: usize,
+    tree: OnceLock<Result<Value, ShapeError>>,
+}
+
+impl<'a> LazyObject<'a> {
+    pub(super) fn new(json: &'a RawValue) -> Self {
+        let text = json.get();
+        let count = |byte| memchr::memchr_iter(byte, text.as_bytes()).count();
+        let tree_size = text.len() + count(b'{') * BYTES_PER_OBJECT + (count(b',') + count(b'[')) * BYTES_PER_VALUE;
+        Self { text, tree_size, tree: OnceLock::new() }
+    }
+
+    pub(super) fn tree(&self) -> Result<&Value, ShapeError> {
+        self.tree.get_or_init(|| self.parse()).as_ref().map_err(Clone::clone)
+    }
+
+    fn parse(&self) -> Result<Value, ShapeError> {
+        if self.tree_size > MAX_TREE {
+            let needed = self.tree_size.div_ceil(1 << 20);
+            return Err(ShapeError::new(format!(
+                "its values would take {needed} MiB of memory; at most {} MiB are allowed",
+                MAX_TREE >> 20
+            )));
+        }
+        serde_json::from_str(self.text).map_err(|error| ShapeError::new(error.to_string()))
+    }
+}
