@@ -59,6 +59,10 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
         let ejection = if args.eject { Some(Plan::of_namespace(&cluster, namespace).await?) } else { None };
         if let Some(plan) = &ejection {
             plan.require_safe(accepted, args.dry_run).await?;
+            // A StatefulSet can have a reserve although its template has nothing of the guardian.
+            for reserve in reserves.iter().filter(|_| !accepted.outage) {
+                reserve.require_room(args.dry_run).await?;
+            }
         }
         for Dependence { harm, .. } in disable::dependences(&cluster, namespace).await? {
             say!("Warning: writes stop when a pod restarts, because {harm}. See docs/leaving.md");

@@ -19,7 +19,6 @@ use kube::api::{DeleteParams, ListParams, Patch, PatchParams};
 use serde_json::{Value, json};
 
 use super::check;
-use super::unguard::template;
 use crate::plumbing::cluster::{Cluster, call};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::namespace::{CONTROLLER, label};
@@ -62,7 +61,14 @@ pub(crate) async fn dependences(cluster: &Cluster, namespace: &str) -> Result<Ve
         let policy = Policy::choose_for(&policies, set).map(|(policy, _)| policy);
         leaving::dependences(set, policy, &services, primary.map(|pod| pod.name()))
     };
-    Ok(template::guarded_sets(cluster, namespace).await?.iter().flat_map(of_set).collect())
+    Ok(guarded_sets(cluster, namespace).await?.iter().flat_map(of_set).collect())
+}
+
+/// The StatefulSets of a namespace that contain something of the guardian, if only the partition of an unfinished first restart.
+pub(crate) async fn guarded_sets(cluster: &Cluster, namespace: &str) -> Result<Vec<StatefulSet>, Failure> {
+    let mut sets = cluster.sets(namespace).await?;
+    sets.retain(|set| !guardian_admission::eject(set).is_empty() || first_restart::unfinished(set).is_some());
+    Ok(sets)
 }
 
 /// One sentence for each database whose backups would begin to fail.

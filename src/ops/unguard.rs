@@ -51,7 +51,7 @@ impl Plan {
 
     /// Plans for all templates of a namespace that have the guardian's part. It changes nothing.
     pub(crate) async fn of_namespace(cluster: &Cluster, namespace: &str) -> Result<Self, Failure> {
-        let sets = template::guarded_sets(cluster, namespace).await?;
+        let sets = disable::guarded_sets(cluster, namespace).await?;
         let objects = if sets.is_empty() { Vec::new() } else { stored::objects(cluster, namespace).await? };
         Self::new(cluster, namespace, sets, &objects, Restarter::Kubernetes).await
     }

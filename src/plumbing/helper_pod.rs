@@ -108,7 +108,8 @@ impl HelperPod<'_> {
 
     /// A command that is killed with its pod prints nothing, so this replaces its error by the cause.
     pub(crate) async fn explain(self, error: Failure) -> Failure {
-        self.require_alive().await.err().unwrap_or(error)
+        let is_about_pod = |cause: &Failure| cause.code().is_none() && !cause.is_passing();
+        self.require_alive().await.err().filter(is_about_pod).unwrap_or(error)
     }
 
     async fn end_of(self, status: &ContainerStatus) -> Failure {

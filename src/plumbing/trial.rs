@@ -53,6 +53,7 @@ pub(crate) async fn run(
         return Ok(Outcome::Unknown(refusal.to_string()));
     }
     let found = pod.result(DEADLINE, outcome).await;
-    pod.remove(label, DEADLINE).await?;
+    // The result stands, although the pod may take long to end.
+    pod.remove(label, DEADLINE).await.unwrap_or_else(|error| say!("Warning: {error}"));
     Ok(found?.unwrap_or_else(|| Outcome::Unknown("its pod has not ended in time".to_owned())))
 }

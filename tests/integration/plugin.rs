@@ -70,3 +70,12 @@ fn help_errors_and_completion_show_the_name_that_was_typed() {
         plain.stdout
     );
 }
+
+#[test]
+fn the_short_help_fits_a_terminal_and_the_long_one_has_the_other_commands() {
+    let short = command::guardian(&["-h"], "").stdout;
+    assert!(short.lines().count() <= 24 && short.lines().all(|line| line.chars().count() <= 80), "{short}");
+    assert!(short.contains("  guard ") && !short.contains("simulate"), "{short}");
+    assert!(command::guardian(&["--help"], "").stdout.contains("simulate"));
+    assert!(command::guardian(&["guard", "-h"], "").stdout.contains("--restart"));
+}

@@ -4,7 +4,6 @@
 
 mod templates;
 
-use crate::json::Lookup as _;
 use crate::stateful_set;
 use crate::stateful_set::template_of;
 use guardian_ledger::backup_steps::BACKUP;

@@ -91,5 +91,10 @@ fn obstacle_in_pods(set: &StatefulSet, policy: &Policy) -> Option<String> {
     let first = set.pod_spec().containers().first().map(Container::name)?;
     let lacks_folder = |container: &&str| parent_folders(set.template(), container).is_empty();
     let container = policy.runner_containers(first).into_iter().find(lacks_folder)?;
-    Some(format!("container {container} has a read-only root file system, and no emptyDir that can hold the guardian's runner"))
+    if folders::has_little_storage(set.pod_spec().container(container)) {
+        return Some(format!("container {container} has a limit of less than 32Mi for `ephemeral-storage`"));
+    }
+    Some(format!(
+        "container {container} has a read-only root file system, and no emptyDir of at least 32Mi that can hold the guardian's runner"
+    ))
 }

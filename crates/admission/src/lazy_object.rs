@@ -25,9 +25,7 @@ pub(super) struct LazyObject<'a> {
 impl<'a> LazyObject<'a> {
     pub(super) fn new(json: &'a RawValue) -> Self {
         let text = json.get();
-        let count = |byte| memchr::memchr_iter(byte, text.as_bytes()).count();
-        let tree_size = text.len() + count(b'{') * BYTES_PER_OBJECT + (count(b',') + count(b'[')) * BYTES_PER_VALUE;
-        Self { text, tree_size, tree: OnceLock::new() }
+        Self { text, tree_size: text.len() + size_of_nodes(text), tree: OnceLock::new() }
     }
 
     pub(super) fn tree(&self) -> Result<&Value, ShapeError> {
@@ -44,4 +42,21 @@ impl<'a> LazyObject<'a> {
         }
         serde_json::from_str(self.text).map_err(|error| ShapeError::new(error.to_string()))
     }
+}
+
+/// The memory that the tree of a valid JSON text needs beside its strings. Brackets in a string, as in a script, need none.
+fn size_of_nodes(json: &str) -> usize {
+    let mut size = 0;
+    let mut is_in_string = false;
+    let mut bytes = json.bytes();
+    while let Some(byte) = bytes.next() {
+        match byte {
+            b'"' => is_in_string = !is_in_string,
+            b'\\' => drop(bytes.next()),
+            b'{' if !is_in_string => size += BYTES_PER_OBJECT,
+            b',' | b'[' if !is_in_string => size += BYTES_PER_VALUE,
+            _ => {}
+        }
+    }
+    size
 }

@@ -9,7 +9,6 @@ use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-use super::json::Lookup as _;
 use super::lazy_object::{LazyObject, MAX_TREE};
 use super::shape::{self, Shape, ShapeError};
 
@@ -191,8 +190,19 @@ impl<'a> Review<'a> {
 
     /// The options of an eviction are in its object.
     fn is_dry_eviction(&self) -> bool {
-        let stages = || self.object().ok()??.as_json().at(&["deleteOptions", "dryRun"])?.items().next();
-        self.subresource.as_deref() == Some("eviction") && stages().is_some()
+        #[derive(Deserialize)]
+        #[serde(rename_all = "camelCase")]
+        struct Eviction {
+            delete_options: DeleteOptions,
+        }
+        #[derive(Deserialize)]
+        #[serde(rename_all = "camelCase")]
+        struct DeleteOptions {
+            dry_run: Vec<IgnoredAny>,
+        }
+        let object = self.object.as_ref().filter(|_| self.subresource.as_deref() == Some("eviction"));
+        let eviction = object.and_then(|object| serde_json::from_str::<Eviction>(object.text).ok());
+        eviction.is_some_and(|eviction| !eviction.delete_options.dry_run.is_empty())
     }
 
     /// The most memory that its objects take when they are parsed, in bytes.
@@ -209,7 +219,7 @@ impl<'a> Review<'a> {
         self.user_info.map_or_else(|| Ok(Author::default()), |user| serde_json::from_str(user.get()))
     }
 
-    /// The new ConfigMap. The braces in its scripts would count as objects, so it is read without a tree.
+    /// The new ConfigMap. It is read without a tree.
     pub(super) fn config_map(&self) -> Result<Option<ConfigMap>, serde_json::Error> {
         self.object.as_ref().map(|object| serde_json::from_str(object.text)).transpose()
     }

@@ -150,8 +150,13 @@ impl<'v> Objects<'v> {
         self.set.existing_replicas() > 0
     }
 
-    fn when_to_apply(&self) -> &'static str {
-        if self.has_pods() { "It guards the pods from their next restart on." } else { "Apply it before the StatefulSet." }
+    /// A basic policy, and one without commands, guard the pods in place.
+    fn when_to_apply(&self, guards_in_place: bool) -> &'static str {
+        match (self.has_pods(), guards_in_place) {
+            (true, true) => "Applying it restarts no pod.",
+            (true, false) => "It guards the pods from their next restart on.",
+            (false, _) => "Apply it before the StatefulSet.",
+        }
     }
 
     fn services(&self) -> impl Iterator<Item = &'v Service> {

@@ -45,6 +45,7 @@ impl SetSummary {
         all.extend(self.emptied_by_restart().into_iter().chain(self.unchecked_start()));
         all.extend(self.overdue_backups(now));
         all.extend(self.ledger_error().map(|error| Problem::quoting(Kind::LedgerUnreadable, error)));
+        all.extend(self.missing_ledger());
         all.extend(self.missing_guard().into_iter().chain(self.deleted_policy()));
         for problem in all.iter_mut().filter(|problem| problem.done.is_none()) {
             problem.done = self.last_repair(problem, now);
@@ -116,6 +117,21 @@ impl SetSummary {
         let repair = repairs.find(|record| matches!(record.verdict, Verdict::Succeeded | Verdict::Failed))?;
         let result = if repair.verdict == Verdict::Succeeded { "succeeded" } else { "failed" };
         Some(format!("The guardian has run `{}` for {} at {}, which has {result}.", repair.hook, repair.pod, time(repair.at)))
+    }
+
+    /// The controller records each pod that it finds running, and starts no hook that it cannot record.
+    fn missing_ledger(&self) -> Option<Problem> {
+        let is_attended = matches!(self.guard.state, State::Guarded | State::Pending | State::InPlace) && self.hold().is_none();
+        if !is_attended || self.stored.is_some() || !self.pods.iter().any(|pod| pod.ready) {
+            return None;
+        }
+        let facts =
+            format!("The controller has not created the ConfigMap {}, so no hook runs", guardian_ledger::name_for(self.name()));
+        let remedy = format!(
+            "See whether a ResourceQuota limits ConfigMaps, and whether `guardian check -n {}` finds a fault",
+            self.namespace.name
+        );
+        Some(Problem::quoting(Kind::LedgerMissing, format!("{facts}. {remedy}")).with_facts(&facts).with_remedy(&remedy))
     }
 
     fn missing_guard(&self) -> Option<Problem> {

@@ -41,8 +41,10 @@ use tokio_util::sync::CancellationToken;
 
 use crate::server::{Answer, Handler, is_abandoned};
 
-/// The memory for the parsed objects of all reviews, in KiB. It suffices for the largest update, and for 400 usual ones.
-const TREES_KIB: usize = (2 * guardian_admission::MAX_TREE + (8 << 20)) >> 10;
+/// The memory for the parsed objects of all [`LARGE`] reviews, in KiB. It suffices for the largest update.
+const LARGE_TREES_KIB: usize = (2 * guardian_admission::MAX_TREE) >> 10;
+/// The same for the other reviews, which never wait for a large one. It suffices for 400 usual updates.
+const SMALL_TREES_KIB: usize = 8 << 10;
 
 /// Reviews whose objects take more memory are judged one at a time, because that makes up to four copies of a template: 80 MiB. With
 /// 48 MiB of parsed objects, 4 MiB for each of three other threads and 56 MiB for the server, that is 196 MiB of the pod's 256 MiB. The rest
@@ -60,7 +62,8 @@ pub struct Webhook {
     /// Held while a [`LARGE`] review is handled.
     large: Mutex<()>,
     /// One permit for each KiB of parsed objects.
-    trees: Semaphore,
+    large_trees: Semaphore,
+    small_trees: Semaphore,
     denials: Denials,
     audit: Audit,
     clock: Box<dyn Fn() -> Timestamp + Send + Sync>,
@@ -110,7 +113,8 @@ impl Webhook {
             store,
             settings,
             large,
-            trees: Semaphore::new(TREES_KIB),
+            large_trees: Semaphore::new(LARGE_TREES_KIB),
+            small_trees: Semaphore::new(SMALL_TREES_KIB),
             denials,
             audit,
             clock: Box::new(clock),
@@ -260,7 +264,8 @@ impl Handler for Webhook {
             deadline: time::Instant::now() + limit,
         };
         let mut pending = Pending { webhook: self, call: &call, started, is_answered: false };
-        let _memory = self.trees.acquire_many(u32::try_from(review.tree_size() >> 10).unwrap_or(u32::MAX)).await;
+        let trees = if call.large { &self.large_trees } else { &self.small_trees };
+        let _memory = trees.acquire_many(u32::try_from(review.tree_size() >> 10).unwrap_or(u32::MAX)).await;
         let verdict = self.decide(&call).await;
         // The API server has gone on without this verdict, so nothing may be stored for it.
         let verdict = if is_abandoned() { verdict } else { self.denials.or_last(&review, self.keep(&call, verdict).await) };

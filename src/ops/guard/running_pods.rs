@@ -58,7 +58,7 @@ fn missing(member: &Member, view: &View) -> Option<String> {
     if !in_place::is_marked(&view.set) && !is_written(&view.set) {
         return Some(format!("waiting for the controller to guard {}", view.set.name()));
     }
-    view.pods.range(view.set.ordinals()).map(|(_, pod)| pod).filter(|pod| !pod.is_deleted()).find_map(|pod| {
+    let of_pod = view.pods.range(view.set.ordinals()).map(|(_, pod)| pod).filter(|pod| !pod.is_deleted()).find_map(|pod| {
         let lacks_runner =
             |container: &str| pod.runs(container) && pod.is_ready() && CopiedRunners::place_in(pod, container).is_none();
         let lacks_role = member.has_reported_role(pod.name()) && pod.is_ready() && pod.label(names::ROLE).is_none();
@@ -74,7 +74,10 @@ fn missing(member: &Member, view: &View) -> Option<String> {
             return None;
         };
         Some(format!("waiting for {} to get {what}", pod.name()))
-    })
+    });
+    let lacks_ledger = view.ledger.is_none() && view.pods.values().any(Pod::is_ready);
+    let ledger = guardian_ledger::name_for(view.set.name());
+    of_pod.or_else(|| lacks_ledger.then(|| format!("waiting for the controller to create the ConfigMap {ledger}")))
 }
 
 fn containers<'a>(member: &'a Member, pod: &'a Pod) -> impl Iterator<Item = &'a str> {

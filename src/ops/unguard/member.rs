@@ -6,7 +6,8 @@ use futures::future::join_all;
 use guardian_admission::in_place;
 use guardian_backup::exchange::crash_loop::crash_loop;
 use guardian_ledger::advice_to_set_aside;
-use guardian_objects::{CronJob, Object, Pod, Service};
+use guardian_objects::{CronJob, Object, Pod, Service, names};
+use guardian_policy::role::USUAL_PRIMARY;
 use guardian_policy::{Policy, Poll};
 use guardian_restart::first_restart;
 use guardian_restart::leaving::{self, Dependence};
@@ -160,8 +161,15 @@ impl Member {
     }
 }
 
+/// The label of a pod counts if the pod cannot be asked.
 async fn primaries(set: &Set, policy: Option<&Policy>, pods: impl Iterator<Item = &Pod>) -> Vec<String> {
-    let Some(policy) = policy else { return Vec::new() };
-    let ask = async |pod: &Pod| (emptied::is_primary(set, policy, pod).await == Some(true)).then(|| pod.name().to_owned());
+    let ask = async |pod: &Pod| {
+        let answer = match policy {
+            Some(policy) => emptied::is_primary(set, policy, pod).await,
+            None => None,
+        };
+        let is_labelled = pod.label(names::ROLE).is_some_and(|role| USUAL_PRIMARY.contains(&role));
+        answer.unwrap_or(is_labelled).then(|| pod.name().to_owned())
+    };
     join_all(pods.map(ask)).await.into_iter().flatten().collect()
 }

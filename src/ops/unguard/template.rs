@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use guardian_cluster::managers;
 use guardian_objects::StatefulSet;
-use guardian_restart::first_restart;
 use json_patch::Patch;
 use serde_json::json;
 
@@ -19,13 +18,6 @@ use crate::plumbing::{removal, restart};
 const NOTICED: Wait = Wait::within(Duration::from_secs(30)).every(Duration::from_millis(300));
 /// Maximum number of conflicts with another writer.
 const ATTEMPTS: usize = 5;
-
-/// The StatefulSets of a namespace that contain something of the guardian, if only the partition of an unfinished first restart.
-pub(crate) async fn guarded_sets(cluster: &Cluster, namespace: &str) -> Result<Vec<StatefulSet>, Failure> {
-    let mut sets = cluster.sets(namespace).await?;
-    sets.retain(|set| !guardian_admission::eject(set).is_empty() || first_restart::unfinished(set).is_some());
-    Ok(sets)
-}
 
 /// Restores the user's template, and then the user's partition. In the other order, pods would first restart with the guardian's part.
 pub(crate) async fn eject(set: &Set, accepts_outage: bool) -> Result<(), Failure> {

@@ -143,3 +143,9 @@ fn the_items_of_lists_are_objects_at_their_own_lines_however_many_there_are() {
     assert_eq!((read.len(), last.place(&["spec".to_owned()]).0), (12_000, 12_003));
     assert_eq!((last.value.kind(), last.value.api_version()), ("StatefulSet", "apps/v1"));
 }
+
+#[test]
+fn a_merge_key_may_have_its_tag() {
+    let read = values(b"base: &base {a: 1}\nown: {!!merge <<: *base, b: 2}\n").expect("is YAML");
+    assert_eq!(read, [json!({"base": {"a": 1}, "own": {"a": 1, "b": 2}})]);
+}

@@ -25,7 +25,11 @@ pub(super) fn to_json(node: Node, is_damaged: bool) -> Result<Value, Problem> {
 pub(super) const NOT_UTF_8: &str = "this is not UTF-8: save the file in this encoding";
 
 pub(super) fn is_merge_key(key: &Node) -> bool {
-    matches!(&key.content, Content::Text(text, Style::Plain) if text == "<<")
+    match &key.content {
+        Content::Text(text, Style::Plain) => text == "<<",
+        Content::Text(text, Style::Tagged(tag)) => text == "<<" && **tag == *"merge",
+        _ => false,
+    }
 }
 
 fn object(pairs: Vec<(Node, Node)>, is_damaged: bool) -> Result<Map<String, Value>, Problem> {

@@ -17,8 +17,7 @@ const SMALLEST_LIMIT: u64 = 32 << 20;
 #[must_use]
 pub fn parent_folders(template: &PodTemplate, container: &str) -> Vec<String> {
     let container = template.spec().container(container);
-    let storage_limit = container.resources().limit("ephemeral-storage").and_then(Value::as_str);
-    if storage_limit.is_some_and(is_too_small) {
+    if has_little_storage(container) {
         return Vec::new();
     }
     let data_folder = StoredData::of(template).and_then(|stored| Some(stored.path()?.to_owned()));
@@ -35,6 +34,10 @@ pub fn parent_folders(template: &PodTemplate, container: &str) -> Vec<String> {
 pub fn shell_for(container: &Container) -> &'static str {
     let has_unusual_name = container.env().iter().any(|variable| variable.name().contains(['.', '-']));
     if has_unusual_name { "bash" } else { "sh" }
+}
+
+pub(super) fn has_little_storage(container: &Container) -> bool {
+    container.resources().limit("ephemeral-storage").and_then(Value::as_str).is_some_and(is_too_small)
 }
 
 fn folders_of_image(container: &Container) -> Vec<&'static str> {

@@ -85,6 +85,8 @@ fn each_reason_for_a_restart_is_named() {
     }
     let read_only = set(&json!({"securityContext": {"readOnlyRootFilesystem": true}}), &json!([]));
     assert!(why(&read_only, "from: postgres-basic").contains("read-only root"));
+    let limited = set(&json!({"resources": {"limits": {"ephemeral-storage": "10Mi"}}}), &json!([]));
+    assert!(why(&limited, "from: postgres-basic").contains("`ephemeral-storage`"));
 
     let mut owned = plain.clone();
     owned.merge(&json!({"metadata": {"ownerReferences": [{"kind": "Cluster", "name": "main"}]}}));

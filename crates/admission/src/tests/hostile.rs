@@ -75,6 +75,15 @@ fn objects_with_too_many_values_are_not_parsed() {
 }
 
 #[test]
+fn punctuation_in_a_string_does_not_count_as_values() {
+    for punctuation in ["{", "[", ",", r#"\"{"#, r"\\{"] {
+        let script = punctuation.repeat(200_000);
+        let verdict = with_template(&format!(r#"{{"spec":{{"containers":[{{"name":"a","args":["{script}"]}}]}}}}"#));
+        assert_eq!(verdict.reason, Reason::Injected, "{punctuation}");
+    }
+}
+
+#[test]
 fn a_template_with_twenty_thousand_variables_is_worked_on() {
     let variables = vec![r#"{"name":"A_VARIABLE","value":"of forty bytes"}"#; 20_000].join(",");
     let verdict = with_template(&format!(r#"{{"spec":{{"containers":[{{"name":"a","env":[{variables}]}}]}}}}"#));

@@ -158,3 +158,17 @@ fn a_revert_returns_to_the_template_that_pods_still_have_although_the_policy_was
         }
     }
 }
+
+#[test]
+fn a_revert_of_the_first_update_returns_to_the_pods_that_are_guarded_in_place() {
+    let mut first = own();
+    first["metadata"]["annotations"][names::IN_PLACE] = json!("true");
+    let mut broken = first.clone();
+    broken["spec"]["template"]["spec"]["containers"][0]["image"] = json!("redis:broken");
+    let mut broken = patched(&broken, &update(&first, &broken, &known(AFTER)));
+    broken["status"] = json!({"currentRevision": "first", "updateRevision": "broken", "currentReplicas": 2});
+    let template = PodTemplate::from_json(first["spec"]["template"].clone());
+    let facts = ClusterFacts { revisions: Some(vec![crate::Revision { name: "first".to_owned(), template }]), ..known(AFTER) };
+    let after = patched(&first, &update(&broken, &first, &facts));
+    assert_eq!(after["spec"]["template"], first["spec"]["template"]);
+}

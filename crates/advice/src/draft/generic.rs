@@ -58,7 +58,10 @@ pub(super) fn draft(objects: &Objects<'_>, why: &str, rules: Option<&str>) -> Re
     }
     let comments: String = about.iter().map(|line| format!("# {line}\n")).collect();
     let set = objects.set.name();
-    let manifest =
-        format!("# Policy for the StatefulSet {set}. {}\n{comments}{}", objects.when_to_apply(), config_map(objects.set, &text)?);
+    let manifest = format!(
+        "# Policy for the StatefulSet {set}. {}\n{comments}{}",
+        objects.when_to_apply(true),
+        config_map(objects.set, &text)?
+    );
     Ok(Draft { engine: None, manifest, text: Some(text), warning: None })
 }

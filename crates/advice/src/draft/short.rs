@@ -138,7 +138,11 @@ impl Short {
     pub(super) fn manifest(&self, choice: &Choice, objects: &Objects<'_>) -> Result<String, String> {
         let card = &choice.engine.card;
         let set = objects.set.name();
-        let mut out = format!("# Policy for the StatefulSet {set}, with {}. {}\n", card.supports, objects.when_to_apply());
+        let mut out = format!(
+            "# Policy for the StatefulSet {set}, with {}. {}\n",
+            card.supports,
+            objects.when_to_apply(choice.engine.is_basic())
+        );
         let adoption = (!choice.engine.is_basic() && !card.notes.contains("guardian adopt"))
             .then(|| format!("If the pods have data already, run `guardian adopt {set} --bootstrapped` before they restart."));
         // The notes of a basic policy are about a cluster.

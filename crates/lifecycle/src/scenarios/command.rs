@@ -94,10 +94,7 @@ pub enum Refused {
     #[error("the StatefulSet has no pod {0}")]
     NotOfSet(String),
     /// The pod does not exist, or has no runner.
-    #[error(
-        "pod {0} does not exist, or has no runner: only pods that were created while the StatefulSet was guarded have one (see \
-         `guardian status`)"
-    )]
+    #[error("pod {0} does not exist, or has no runner of the guardian: `guardian status` says why")]
     NotThere(String),
     /// No pod has the role.
     #[error("no pod is labelled with the role {0}: see `guardian history`, or select a pod with --pod")]

@@ -10,7 +10,7 @@ use crate::yaml::MAX_DEPTH;
 pub(crate) type Place = Option<Position>;
 
 /// The size of the text limits all that is no copy.
-const LIMITS: Limits = Limits { size: usize::MAX, when_too_large: "", copied: 64 * MAX_POLICY_BYTES, depth: MAX_DEPTH };
+const LIMITS: Limits = Limits { size: usize::MAX, when_too_large: "", copied: 8 * MAX_POLICY_BYTES, depth: MAX_DEPTH };
 
 impl Node {
     /// Reads the only document of a text. `None` for whatever the typed reader has a message for.

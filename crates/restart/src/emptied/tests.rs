@@ -190,3 +190,10 @@ fn an_etcd_without_a_shell_is_not_restarted_if_its_manifest_names_it_by_its_addr
         assert_eq!(outage(&[pod.clone(), pod]).is_some(), is_refused, "{args}");
     }
 }
+
+#[test]
+fn a_server_that_gets_no_stop_signal_is_not_left_to_kubernetes() {
+    let under_shell = Pod { inspect: format!("error: A shell is process 1. [{NO_STOP_SIGNAL}]"), ..pod(0, Some(true), "") };
+    assert!(loss_without_stop_command(std::slice::from_ref(&under_shell)).is_some_and(|loss| loss.contains("no stop signal")));
+    assert_eq!(loss_without_stop_command(&[Pod { restarts: false, ..under_shell }, pod(1, Some(false), "")]), None);
+}

@@ -13,7 +13,8 @@ const UPDATE: &str = "update";
 impl SetSummary {
     /// Whether the guardian updates its pods, and not Kubernetes.
     pub fn is_updated_by_guardian(&self) -> bool {
-        self.namespace.enabled && self.written().is_some() && self.updated.is_some()
+        let is_guarded = self.written().is_some() || self.guard.state == guardian_admission::guard_status::State::InPlace;
+        self.namespace.enabled && is_guarded && self.updated.is_some()
     }
 
     pub(super) fn update(&self) -> Option<Operation> {

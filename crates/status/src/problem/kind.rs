@@ -99,6 +99,8 @@ kinds! {
     HookHarmful = "hook-harmful",
     /// The ledger cannot be read.
     LedgerUnreadable = "ledger-unreadable",
+    /// The controller has not been able to create the ledger.
+    LedgerMissing = "ledger-missing",
     /// A policy selects the StatefulSet, and does not guard it.
     NotGuarded = "not-guarded",
     /// The manifests show that a restart of the pods empties the database.
@@ -121,7 +123,9 @@ impl Kind {
     pub fn patience(&self) -> Option<SignedDuration> {
         Some(match self {
             Self::Wait(hold) => return holds::patience(*hold),
-            Self::Finding(_) | Self::WebhookUnreachable | Self::TooManyProblems | Self::PolicyDeleted => AFTER_RESTART,
+            Self::Finding(_) | Self::WebhookUnreachable | Self::TooManyProblems | Self::PolicyDeleted | Self::LedgerMissing => {
+                AFTER_RESTART
+            }
             Self::NoServerStarts | Self::CheckFails | Self::PodMissing | Self::RoleVacant | Self::HookFailed | Self::PodStuck => {
                 AFTER_REPAIR
             }
@@ -227,7 +231,9 @@ impl Kind {
             Self::StartUnchecked => "If the primary loses its volume, it starts empty, and its replicas can copy that.",
             Self::HookHarmful => "The database runs, but the fault can show whenever a pod starts or stops.",
             Self::DataChecksOff => "A change that destroys data would not be refused.",
-            Self::NotGuarded | Self::LedgerUnreadable => "The database runs, but the guardian may not act on a failure.",
+            Self::NotGuarded | Self::LedgerUnreadable | Self::LedgerMissing => {
+                "The database runs, but the guardian may not act on a failure."
+            }
             Self::WebhookUnreachable => {
                 "The databases run, but no eviction waits, and neither policies nor their StatefulSets can be changed."
             }

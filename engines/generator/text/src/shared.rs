@@ -35,7 +35,7 @@ impl SharedFunctions {
     /// # Errors
     /// If the key has anything but functions, comments and empty lines.
     pub fn of(data: &BTreeMap<String, String>) -> Result<Self, Invalid> {
-        let text = data.get(KEY).map_or("", |text| text.trim_start_matches('\u{feff}'));
+        let (text, _) = &encoding_rs::UTF_8.decode_with_bom_removal(data.get(KEY).map_or("", String::as_str).as_bytes());
         if let Some(index) = text.lines().position(|line| included_by(line).is_some()) {
             return Err(Invalid::NestedInclude(index + 1));
         }

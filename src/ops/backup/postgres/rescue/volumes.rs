@@ -10,7 +10,6 @@ use jiff::Timestamp;
 
 use crate::ops::backup::damage;
 use crate::ops::backup::postgres::pod::ReplayPod;
-use crate::ops::backup::postgres::replay::Shell as _;
 use crate::ops::backup::postgres::repository::Repository;
 use crate::ops::backup::step::unless_stopped;
 use crate::plumbing::failure::Failure;
