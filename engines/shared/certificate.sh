@@ -26,7 +26,7 @@ files_version() { describe_files %i.%s.%Y | tr '\n' /; }
 # Succeeds if the server has neither started with the present files nor been given them. For two minutes after an attempt, it fails, so
 # that the rule ends, and can be triggered again. Files that the server has refused are tried again after an hour.
 has_new_certificate_files() {
-  if { read -r _time _run _version _result < $RELOAD_NOTE; } 2> /dev/null && [ "$_run" = "$server_run" ]; then
+  if { read -r _time _run _version _result < "$RELOAD_NOTE"; } 2> /dev/null && [ "$_run" = "$server_run" ]; then
     _age=$(($(date +%s) - _time))
     [ $_age -ge 120 ] && { [ "$_version" != "$(files_version)" ] || { [ "$_result" != loaded ] && [ $_age -ge 3600 ]; }; }
   else
@@ -34,7 +34,7 @@ has_new_certificate_files() {
   fi
 }
 
-note_reload() { { echo "$(date +%s) $server_run $_version $1" > $RELOAD_NOTE; } 2> /dev/null || true; }
+note_reload() { { echo "$(date +%s) $server_run $_version $1" > "$RELOAD_NOTE"; } 2> /dev/null || true; }
 
 reload_certificate() {
   _version=$(files_version)
@@ -46,10 +46,10 @@ reload_certificate() {
 
 # A server logs a handshake that is not followed by a login. So the answer is kept for an hour, unless something has changed.
 print_certificate_expiry() {
-  _state=$server_run/$(files_version)$({ tr ' ' / < $RELOAD_NOTE; } 2> /dev/null || true)/$(($(date +%s) / 3600))
-  if ! { read -r _noted _expiry < $EXPIRY_NOTE; } 2> /dev/null || [ "$_noted" != "$_state" ]; then
+  _state=$server_run/$(files_version)$({ tr ' ' / < "$RELOAD_NOTE"; } 2> /dev/null || true)/$(($(date +%s) / 3600))
+  if ! { read -r _noted _expiry < "$EXPIRY_NOTE"; } 2> /dev/null || [ "$_noted" != "$_state" ]; then
     _expiry=$(served_expiry)
-    [ -z "$_expiry" ] || { echo "$_state $_expiry" > $EXPIRY_NOTE; } 2> /dev/null || true
+    [ -z "$_expiry" ] || { echo "$_state $_expiry" > "$EXPIRY_NOTE"; } 2> /dev/null || true
   fi
   [ -z "$_expiry" ] || echo "$tls_port $_expiry"
 }

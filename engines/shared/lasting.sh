@@ -6,14 +6,14 @@ keep_lasting() {
   while IFS='' read -r _finding; do
     _rule=${_finding##*\[} _since=$_now
     case $_rule in replica-* | archive-* | no-sentinel-*) _patience=120;; connections-* | slots-*) _patience=25;; *) _patience=0;; esac
-    if [ -r $_timers ]; then
+    if [ -r "$_timers" ]; then
       while read -r _known _first _last; do
         if [ "$_known" = "$_rule" ] && [ $((_now - _last)) -lt 300 ]; then _since=$_first; fi
-      done < $_timers
+      done < "$_timers"
     fi
     [ $_patience = 0 ] || _noted="$_noted$_rule $_since $_now\\n"
     [ $((_now - _since)) -ge $_patience ] || _finding='partial: new finding'
     [ -z "$_finding" ] || printf '%s\n' "$_finding"
   done
-  if [ -n "$_noted" ] || [ -s $_timers ]; then { printf %b "$_noted" | tee $_timers; } > /dev/null 2>&1 || true; fi
+  if [ -n "$_noted" ] || [ -s "$_timers" ]; then { printf %b "$_noted" | tee "$_timers"; } > /dev/null 2>&1 || true; fi
 }

@@ -45,8 +45,8 @@ PREVIOUS_PASSWORD=${GUARDIAN_DIR:-/guardian}/previous-password
 # Sets `previous_password`, and deletes the file, so that it serves one run.
 # shellcheck disable=SC2034 # The script that includes this file reads the variable.
 take_previous_password() {
-  previous_password=$(cat $PREVIOUS_PASSWORD 2> /dev/null) || true
-  rm -f $PREVIOUS_PASSWORD
+  previous_password=$(cat "$PREVIOUS_PASSWORD" 2> /dev/null) || true
+  rm -f "$PREVIOUS_PASSWORD"
 }
 
 previous_password_advice() {

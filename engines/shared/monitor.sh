@@ -42,11 +42,11 @@ remember_server() {
 # start_client COMMAND... starts a client, which reads from descriptor 7 and writes to descriptor 8.
 start_client() {
   _pipe=${GUARDIAN_DIR:-/guardian}/monitor-$$
-  rm -f $_pipe.in $_pipe.out
-  mkfifo -m 600 $_pipe.in $_pipe.out
-  "$@" < $_pipe.in > $_pipe.out &
-  exec 7> $_pipe.in 8< $_pipe.out
-  rm $_pipe.in $_pipe.out
+  rm -f "$_pipe.in" "$_pipe.out"
+  mkfifo -m 600 "$_pipe.in" "$_pipe.out"
+  "$@" < "$_pipe.in" > "$_pipe.out" &
+  exec 7> "$_pipe.in" 8< "$_pipe.out"
+  rm "$_pipe.in" "$_pipe.out"
 }
 
 # is_due NAME SECONDS succeeds once in this time, and for the first time when it has passed.

@@ -51,9 +51,12 @@ find_unsignalled_server() {
   # Most servers are process 1.
   read_process 1 && ! is_one_of "$process_name" "$@" || return 1
   for _process in /proc/[0-9]*; do
-    { read -r _program < "$_process/comm"; } 2> /dev/null && is_one_of "$_program" "$@" || continue
+    { read -r _program < "$_process/comm"; } 2> /dev/null || continue
+    is_one_of "$_program" "$@" || continue
     unsignalled_pid=${_process##*/}
-    read_process "$unsignalled_pid" && read_process "$process_parent" && ! is_one_of "$process_name" "$@" || continue
+    read_process "$unsignalled_pid" || continue
+    read_process "$process_parent" || continue
+    if is_one_of "$process_name" "$@"; then continue; fi
     if has_silent_parent "$unsignalled_pid"; then return 0; fi
   done
   return 1

@@ -20,7 +20,7 @@ pub(crate) async fn take(step: Step, set: &Set, view: &View) -> Result<Found<()>
     match step {
         Step::Wait(why) => return Ok(Found::Pending(why)),
         Step::Lower { partition, .. } => {
-            drop(set.merge_as_owner(&view.set, &first_restart::with_partition(&view.set, partition)).await?)
+            drop(set.merge_as_owner(&view.set, &first_restart::with_partition(&view.set, partition)).await?);
         }
         Step::Delete(ordinal) => {
             if let Some(pod) = view.pods.get(&ordinal) {

@@ -19,7 +19,7 @@ use guardian_objects::StatefulSet;
 pub(super) fn of_set(policy: &Policy, set: &StatefulSet) -> Option<String> {
     let init = BlockingInit::of(policy)?;
     let mut containers = items(template_of(set)?, "containers");
-    let container = containers.find(|container| init.container.is_none_or(|name| is_named(*container, name)))?;
+    let container = containers.find(|container| init.container.is_none_or(|name| is_named(container, name)))?;
     init.obstacle(Container::from_json_ref(container))
 }
 

@@ -67,12 +67,12 @@ fn of_exchange(
     let exchange = facts.ledger.as_deref().and_then(State::exchange).filter(|exchange| exchange.kind().changes_release());
     let Some(exchange) = exchange else { return change };
     let Ok(Some(set)) = review.set() else { return change };
-    if admits(exchange, &set, now) {
+    if admits(exchange, set, now) {
         return None;
     }
     let namespace = &review.namespace;
     let name = set.name();
-    let is_set_aside = exchange.opened.is_some() && side_of(exchange, &set) == Some(exchange.side_on_volumes().other());
+    let is_set_aside = exchange.opened.is_some() && side_of(exchange, set) == Some(exchange.side_on_volumes().other());
     if is_set_aside && exchange.target == SideName::New && templates.conflict() {
         return Some(DataChange::Harms(format!(
             "a migration has set the files of this release of StatefulSet {name} aside, so its pods stay as they are. To return to those \
@@ -85,7 +85,7 @@ fn of_exchange(
             "{}, and admits only a StatefulSet {name} with {}. This one has {}: {}",
             exchange.progress(),
             awaited.layout,
-            crate::layout::layout_text(&set, &awaited.container),
+            crate::layout::layout_text(set, &awaited.container),
             exchange.advice(namespace)
         ))),
         (change, _) => change,
@@ -110,7 +110,7 @@ fn judge(
         answer: ledger.and_then(|ledger| ledger.inspection.server.as_ref()),
         has_only_replicas: ledger.is_some_and(|ledger| ledger.data.has_only_replicas),
         revisions: facts.revisions.as_deref().unwrap_or_default(),
-        before_rollout: current.as_deref(),
+        before_rollout: current,
     };
     let one_way = || {
         let one_way = templates.one_way(evidence.answer).filter(|_| !policy.cache && !evidence.has_only_replicas)?;

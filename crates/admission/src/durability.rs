@@ -27,7 +27,7 @@ pub(super) fn or_denied(review: &Review<'_>, facts: &ClusterFacts, others: Verdi
         return others;
     };
     let old = review.old_set().ok().flatten();
-    match check(&set, old, policy, facts) {
+    match check(set, old, policy, facts) {
         Ok(()) => others,
         Err(Refusal::Ask(question)) => Verdict { question: Some(question), ..others },
         Err(Refusal::Deny(reason, message)) => {

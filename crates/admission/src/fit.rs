@@ -43,7 +43,7 @@ impl<'a> Mismatch<'a> {
             let text = set.template().as_json().to_string();
             ["entinel", "26379"].iter().any(|sign| text.contains(sign))
         };
-        if images.any(|image| guardian_recognition::image_names(&image, wanted))
+        if images.any(|image| guardian_recognition::image_names(image, wanted))
             && !(wanted.has(Logic::Redis) && may_be_sentinel())
         {
             return None;
@@ -62,7 +62,7 @@ impl<'a> Mismatch<'a> {
         rewrite: impl Fn(Option<&'a Policy>) -> Result<Verdict, E>,
     ) -> Result<Verdict, E> {
         let old = before.map(|(Before::Stored(old) | Before::Carried(old))| old);
-        let Some(written) = old.filter(|old| shape::TEMPLATE.check(old).is_ok()).and_then(|old| record(old)) else {
+        let Some(written) = old.filter(|old| shape::TEMPLATE.check(old).is_ok()).and_then(record) else {
             return Ok(refused(rewrite(None)?, format!("not guarded: {}", self.why)));
         };
         let is_same = |former: &Policy| former.name == self.policy.name && former.revision == written.revision;

@@ -35,7 +35,7 @@ pub(super) fn warn(review: &Review<'_>, mut verdict: Verdict) -> Verdict {
 /// Pods with other labels cannot be taken over, so they have to stop.
 fn other_selector(review: &Review<'_>) -> &'static str {
     match review.old_set() {
-        Ok(Some(old)) if !deletes_claims(&old, WHEN_DELETED) => {
+        Ok(Some(old)) if !deletes_claims(old, WHEN_DELETED) => {
             ", or delete the StatefulSet and apply it again under the same name, which stops its pods and keeps its PVCs"
         }
         _ => ". Do not delete the StatefulSet: its persistentVolumeClaimRetentionPolicy would delete the PVCs",

@@ -118,7 +118,7 @@ impl Request {
         let old = review.old_set()?.ok_or(GuardError::NoObject)?;
         let name = old.name().to_owned();
         if review.verb == Verb::Delete {
-            let loses_claims = review.old_set()?.is_some_and(|set| deletes_claims(&set, WHEN_DELETED));
+            let loses_claims = review.old_set()?.is_some_and(|set| deletes_claims(set, WHEN_DELETED));
             return Ok(Self {
                 name,
                 act: Act::Delete,
@@ -210,7 +210,7 @@ impl Request {
     ) -> Result<(), Refusal> {
         let namespace = review.namespace.as_ref();
         let Act::Scale { from, to } = self.act else {
-            return review.old_set().ok().flatten().map_or(Ok(()), |set| deletion::check(&set, namespace, policy, facts, now));
+            return review.old_set().ok().flatten().map_or(Ok(()), |set| deletion::check(set, namespace, policy, facts, now));
         };
         let set =
             if review.subresource.is_some() { stored.whole.as_deref().cloned() } else { review.set().ok().flatten().cloned() };

@@ -232,8 +232,8 @@ fn guard(
         (Some(_), None, false) => State::Unguarded,
     };
     if let (State::Guarded, Some((name, revision)), Some(record)) = (state, &policy, &mut record) {
-        record.policy = name.clone().into();
-        record.revision = revision.clone().into();
+        record.policy = name.clone();
+        record.revision = revision.clone();
     }
     let harmful_hook = match in_force {
         Some(policy) if state == State::Pending => installed(set).and_then(|installed| policy.harm_in_template(&installed)),

@@ -67,7 +67,7 @@ pub(super) fn rewrite(
     let context = |policy| {
         let agent = Agent::of(new, record, policy);
         let init_resources =
-            items(new, "initContainers").find(|init| is_named(*init, names::INIT)).and_then(|init| init.get("resources"));
+            items(new, "initContainers").find(|init| is_named(init, names::INIT)).and_then(|init| init.get("resources"));
         let class = new.get("spec").and_then(|spec| spec.get("priorityClassName")?.as_str());
         let has_default_priority = class.is_some_and(|class| class == names::PRIORITY_CLASS);
         Context { template: &user, set, policy, limits, agent, init_resources, has_default_priority, allowance, facts, settings }
@@ -86,14 +86,14 @@ pub(super) fn rewrite(
 }
 
 /// A startup probe with a period of 1 s may have it from the guardian or from the user. [`strip`] takes it for the guardian's.
-fn keep_periods<'a>(user: &mut Value, new: &'a Value, record: Option<&InjectionRecord>, set: &StatefulSet) {
+fn keep_periods(user: &mut Value, new: &Value, record: Option<&InjectionRecord>, set: &StatefulSet) {
     for (at, container) in items(new, "containers").enumerate() {
         let Some(name) = container.get("name").and_then(Value::as_str) else { continue };
         let ours = record.and_then(|record| record.scalars.get(&ScalarPath::StartupProbe(name.to_string())));
         let is_merged = ours.is_some_and(|scalar| scalar.was.is_null());
         let Some(period) = container.at(&["startupProbe", "periodSeconds"]).filter(|_| is_merged) else { continue };
         let probe = user.at_mut(&["spec", "containers", &at.to_string(), "startupProbe"]).and_then(Value::as_object_mut);
-        if let Some(probe) = probe.filter(|_| stateful_set::states_period(set, &name)) {
+        if let Some(probe) = probe.filter(|_| stateful_set::states_period(set, name)) {
             probe.insert("periodSeconds".to_owned(), period.clone());
         }
     }
@@ -170,7 +170,7 @@ fn is_edited(new: &Value, old: &Value, record: &InjectionRecord) -> bool {
     for (path, scalar) in record.scalars.iter().filter(|(_, scalar)| !scalar.was.is_null()) {
         path.write(&mut editor, Some(scalar.wrote.clone()));
     }
-    let inits = |template| items(template, "initContainers").filter(|container| is_our_init(*container));
+    let inits = |template| items(template, "initContainers").filter(|container| is_our_init(container));
     !complete(editor.document(), record) || !inits(new).eq(inits(old))
 }
 

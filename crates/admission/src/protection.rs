@@ -15,7 +15,7 @@ use super::verdict::{Question, Reason, Verdict};
 pub(super) fn namespace(review: &Review<'_>, facts: &ClusterFacts) -> Verdict {
     let Ok(Some(namespace)) = review.old_object() else { return Verdict::untouched(Reason::Unreadable) };
     let name = namespace.name();
-    judge(namespace, &name, facts, |protector| {
+    judge(namespace, name, facts, |protector| {
         format!(
             "namespace {name} is protected by {protector}, because its PVCs would be deleted with it. If their data may go, first run \
              `kubectl annotate namespace {name} {}=true`",

@@ -84,7 +84,7 @@ pub(super) fn text(template: &Value) -> Option<&str> {
 /// Whether the template contains exactly what `record` says was written.
 pub(super) fn complete(template: &Value, record: &InjectionRecord) -> bool {
     // The order matters: the hook needs the runner that the container before it installs, or the pod could never start.
-    let ours = items(template, "initContainers").filter(|c| is_our_init(*c)).filter_map(|c| c.get("name")?.as_str());
+    let ours = items(template, "initContainers").filter(|c| is_our_init(c)).filter_map(|c| c.get("name")?.as_str());
     let recorded = names::INIT_CONTAINERS.into_iter().filter(|name| record.parts.contains_key(*name));
     let parts = recorded.clone().count() == record.parts.len() && ours.eq(recorded);
     let volume = owns_volume(template) && items(template, "volumes").any(|v| is_named(v, names::VOLUME));
@@ -93,7 +93,7 @@ pub(super) fn complete(template: &Value, record: &InjectionRecord) -> bool {
     let serving = template.at(&["metadata", "labels", names::SERVING]).is_some() == record.serving;
     let scalars = record.scalars.iter().all(|(path, s)| path.find(template).unwrap_or(NULL) == &s.wrote);
     let recorded = |is_ours: fn(&Value) -> bool, path: fn(String) -> ScalarPath| {
-        items(template, "containers").filter(|c| is_ours(*c)).all(|c| {
+        items(template, "containers").filter(|c| is_ours(c)).all(|c| {
             let name = c.get("name").and_then(Value::as_str).unwrap_or_default();
             record.scalars.contains_key(&path(name.to_owned()))
         })
@@ -101,7 +101,7 @@ pub(super) fn complete(template: &Value, record: &InjectionRecord) -> bool {
     let handlers = recorded(is_our_handler, ScalarPath::PreStop) && recorded(is_our_probe, ScalarPath::StartupProbe);
     // `kubectl set image '*=IMAGE'` means the init containers too, and the application's image has no runner to install.
     let image = |container: &Value| container.get("image").and_then(Value::as_str).map(str::to_owned);
-    let runner = items(template, "initContainers").find(|c| is_named(*c, names::INIT)).and_then(image);
+    let runner = items(template, "initContainers").find(|c| is_named(c, names::INIT)).and_then(image);
     let installs = runner.is_none() || items(template, "containers").all(|c| image(c) != runner);
     parts && volume && mounted && label && serving && scalars && handlers && installs
 }

@@ -61,7 +61,7 @@ fn rewrite(review: &Review<'_>, facts: &ClusterFacts, settings: &Settings) -> Re
     }
     let mut verdict = rewrite_template(review, (old, set, template), facts, settings)?;
     if verdict.reason != Reason::TemplateUnchanged && stateful_set::lacks_partition(set) {
-        complete_strategy(review, &set, facts, &mut verdict);
+        complete_strategy(review, set, facts, &mut verdict);
     }
     // A merge leaves it beside the new type, and the API server would refuse that.
     if stateful_set::has_idle_partition(set) {
@@ -99,7 +99,7 @@ fn rewrite_template(
     let carried: Option<Value> = facts.carried.as_deref().and_then(|json| serde_json::from_str(json).ok());
     let before = if old.is_some() { old_template.map(Before::Stored) } else { carried.as_ref().map(Before::Carried) };
 
-    let Guard { policy, waiting, warnings } = guard(review, &set, facts);
+    let Guard { policy, waiting, warnings } = guard(review, set, facts);
     let rewrite = |policy| {
         pin::rewrite(template, before, set, policy, (&review.namespace, facts, settings)).map_err(RewriteError::Template)
     };

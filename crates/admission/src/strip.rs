@@ -13,7 +13,7 @@ use super::template::{
 
 /// The user's part of a template: without everything that is the guardian's by name, and with the previous values of the fields
 /// that it wrote. A value that differs from what was written is the user's. Empty lists and maps are dropped, see [`drop_empties`].
-pub(super) fn strip<'a>(template: &'a Value, record: Option<&InjectionRecord>) -> Value {
+pub(super) fn strip(template: &Value, record: Option<&InjectionRecord>) -> Value {
     let mut editor = PatchBuilder::new(&[], template.clone());
     editor.drop_items(&["spec"], "initContainers", is_our_init);
     drop_volume(&mut editor);
@@ -74,7 +74,7 @@ fn renamed(path: &ScalarPath, template: &Value, record: &InjectionRecord) -> Opt
     if container(template, name).is_some() {
         return None;
     }
-    let ours = items(template, "containers").filter(|c| is_ours(*c));
+    let ours = items(template, "containers").filter(|c| is_ours(c));
     let paths = ours.filter_map(|c| Some(path_in(c.get("name")?.as_str()?.to_owned())));
     let mut unrecorded = paths.filter(|path| !record.scalars.contains_key(path));
     unrecorded.next().filter(|_| unrecorded.next().is_none())
@@ -141,7 +141,7 @@ fn strip_pre_stops(editor: &mut PatchBuilder) {
 /// The same for the startup probe.
 fn strip_probes(editor: &mut PatchBuilder) {
     for at in 0..items(editor.document(), "containers").count() {
-        let Some(container) = items(editor.document(), "containers").nth(at).filter(|c| is_our_probe(*c)) else { continue };
+        let Some(container) = items(editor.document(), "containers").nth(at).filter(|c| is_our_probe(c)) else { continue };
         let own = own_part(&container.get("startupProbe").cloned().unwrap_or_default());
         let (at, probe) = (at.to_string(), "startupProbe");
         match own.as_object() {

@@ -32,7 +32,7 @@ pub(super) fn is_named(item: &Value, name: &str) -> bool {
 }
 
 pub(super) fn container<'a>(template: &'a Value, name: &str) -> Option<&'a Value> {
-    items(template, "containers").find(|c| is_named(*c, name))
+    items(template, "containers").find(|c| is_named(c, name))
 }
 
 /// Whether it contains any part that is the guardian's by its name.
@@ -46,8 +46,8 @@ pub(super) fn has_ours(template: &Value) -> bool {
 /// an emptyDir or is mounted at another path.
 pub(super) fn owns_volume(template: &Value) -> bool {
     let mounts = CONTAINERS.iter().flat_map(|l| items(template, l)).flat_map(|c| list(c, "volumeMounts"));
-    let mut mounts = mounts.filter(|m| is_named(*m, names::VOLUME));
-    let mut volumes = items(template, "volumes").filter(|v| is_named(*v, names::VOLUME));
+    let mut mounts = mounts.filter(|m| is_named(m, names::VOLUME));
+    let mut volumes = items(template, "volumes").filter(|v| is_named(v, names::VOLUME));
     mounts.all(|m| Mount::from_json_ref(m).path() == names::MOUNT_PATH) && volumes.all(|v| v.get("emptyDir").is_some())
 }
 

@@ -17,7 +17,7 @@ use crate::editor;
 
 /// The storage request of a PVC, in bytes.
 fn request(claim: &Value) -> Option<u64> {
-    parse_bytes(&claim.get("spec")?.get("resources")?.get("requests")?.get("storage")?.as_str()?)
+    parse_bytes(claim.get("spec")?.get("resources")?.get("requests")?.get("storage")?.as_str()?)
 }
 
 fn has_expanding_rule(policy: &Policy) -> bool {

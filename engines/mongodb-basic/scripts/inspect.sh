@@ -17,9 +17,9 @@ set -eu
 server_version() {
   local note=${GUARDIAN_DIR:-/guardian}/mongod-version run noted_run found
   run=$(name_server_run)
-  if ! { read -r noted_run found < $note; } 2> /dev/null || [[ $noted_run != "$run" || -z $found ]]; then
+  if ! { read -r noted_run found < "$note"; } 2> /dev/null || [[ $noted_run != "$run" || -z $found ]]; then
     found=$(mongod --version 2> /dev/null | sed -n 's/^db version v\([0-9.]*\).*/\1/p')
-    { echo "$run $found" > $note; } 2> /dev/null || true
+    { echo "$run $found" > "$note"; } 2> /dev/null || true
   fi
   echo "$found"
 }

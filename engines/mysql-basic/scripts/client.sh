@@ -39,7 +39,7 @@ use_login() {
 
 # The login that has worked last, so that the server does not log a failed one at each check.
 LOGIN_FILE=${GUARDIAN_DIR:-/guardian}/login
-{ [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE && use_login "$login"; } || use_login likely
+{ [ -r "$LOGIN_FILE" ] && read -r login < "$LOGIN_FILE" && use_login "$login"; } || use_login likely
 
 is_wrong_login() {
   case $1 in *'ERROR 1045'* | *'ERROR 1698'*) return 0;; esac
@@ -54,7 +54,7 @@ choose_login() {
     case $tried in *"|$user|$MYSQL_PWD|"*) continue;; esac
     tried="$tried|$user|$MYSQL_PWD|"
     if login_error=$("$@" 'select 1' 2>&1); then
-      echo $login 2> /dev/null > $LOGIN_FILE || true
+      echo $login 2> /dev/null > "$LOGIN_FILE" || true
       return 0
     fi
     is_wrong_login "$login_error" || break

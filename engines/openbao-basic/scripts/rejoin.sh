@@ -5,10 +5,10 @@ set -eu
 . ./client.sh
 . ./caught-up.sh
 mark=${GUARDIAN_DIR:-/guardian}/rejoin-has-failed
-if [ -e $mark ]; then patience=3000; else patience=30; fi
+if [ -e "$mark" ]; then patience=3000; else patience=30; fi
 end=$(($(date +%s) + patience))
 until has_caught_up; do
-  [ "$(date +%s)" -lt $end ] || { touch $mark; fail "$obstacle"; }
+  [ "$(date +%s)" -lt $end ] || { touch "$mark"; fail "$obstacle"; }
   sleep 2
 done
-rm -f $mark
+rm -f "$mark"

@@ -53,7 +53,7 @@ use_first_login() {
   fi
   likely_user=${PGUSER:-$user} likely_password=${PGPASSWORD:-$password}
   export PGDATABASE=postgres PGCONNECT_TIMEOUT=3
-  if [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE; then use_login "$login"; else use_login likely; fi
+  if [ -r "$LOGIN_FILE" ] && read -r login < "$LOGIN_FILE"; then use_login "$login"; else use_login likely; fi
 }
 use_first_login
 
@@ -65,7 +65,7 @@ choose_login() {
     case $tried in *"|$PGUSER|$PGPASSWORD|"*) continue;; esac
     tried="$tried|$PGUSER|$PGPASSWORD|"
     if login_error=$("$@" 'select 1' 2>&1); then
-      echo $login 2> /dev/null > $LOGIN_FILE || true
+      echo $login 2> /dev/null > "$LOGIN_FILE" || true
       return 0
     fi
     is_refusal "$login_error" || break
@@ -85,16 +85,16 @@ find_superuser_login() {
 
 fail() { printf '%s\n' "$1" >&2; exit 1; }
 
-was_refused_recently() { { read -r refused_at < $REFUSAL_FILE; } 2> /dev/null && [ $(($(date +%s) - refused_at)) -lt 300 ]; }
+was_refused_recently() { { read -r refused_at < "$REFUSAL_FILE"; } 2> /dev/null && [ $(($(date +%s) - refused_at)) -lt 300 ]; }
 
 # sql QUERY asks the server of this pod.
 sql() {
   if ! { sql_error=$(ask_server "$1" 2>&1 >&3); } 3>&1; then
     is_refusal "$sql_error" || { echo "$sql_error" >&2; return 1; }
-    choose_login ask_server || { { date +%s > $REFUSAL_FILE; } 2> /dev/null || true; echo "$sql_error" >&2; return 1; }
+    choose_login ask_server || { { date +%s > "$REFUSAL_FILE"; } 2> /dev/null || true; echo "$sql_error" >&2; return 1; }
     ask_server "$1" || return 1
   fi
-  [ ! -e $REFUSAL_FILE ] || rm -f $REFUSAL_FILE
+  [ ! -e "$REFUSAL_FILE" ] || rm -f "$REFUSAL_FILE"
 }
 
 # If the socket admits only the Unix user of the server, it uses TCP.

@@ -38,10 +38,10 @@ changed_databases() {
 # shellcheck disable=SC2154 # find_server sets it.
 report_collations() {
   note=${GUARDIAN_DIR:-/guardian}/collations now=$(date +%s) run=$(awk 'NR == 3' "${data_directory-}/postmaster.pid" 2> /dev/null) || true
-  if ! { read -r noted_run noted_time changed < $note; } 2> /dev/null || [ "$noted_run" != "$run" ] || { [ -n "$changed" ] && [ $((now - noted_time)) -ge 300 ]; }; then
+  if ! { read -r noted_run noted_time changed < "$note"; } 2> /dev/null || [ "$noted_run" != "$run" ] || { [ -n "$changed" ] && [ $((now - noted_time)) -ge 300 ]; }; then
     changed=$(changed_databases 50 2> /dev/null) || return 0
     changed=$(printf '%s\n' "$changed" | awk 'NR == 1 { names = $0 } NR == 2 { names = names " and others" } END { print names }')
-    [ "$GUARDIAN_HOOK" != inspect ] || { printf '%s\n' "$run $now $changed" > $note; } 2> /dev/null || true
+    [ "$GUARDIAN_HOOK" != inspect ] || { printf '%s\n' "$run $now $changed" > "$note"; } 2> /dev/null || true
   fi
   [ -z "$changed" ] || printf '%s %s\n' "warning: The collation version has changed in the database $changed, so indexes on text can miss rows and admit duplicates." \
     "Go back to the previous image, or run the task reindex-collations, which rebuilds the indexes and then refreshes the recorded version. [collation-changed]"

@@ -28,7 +28,7 @@ answer() {
   esac
 }
 
-[ ! -e $REFUSAL_FILE ] && find_server || exit 0
+[ ! -e "$REFUSAL_FILE" ] && find_server || exit 0
 uses_socket=$(ask_server 'select inet_server_port() is null')
 if [ "$uses_socket" = t ]; then connect; else connect -h 127.0.0.1; fi
 prepare obstacle "$OBSTACLE"

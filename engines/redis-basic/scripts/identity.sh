@@ -49,7 +49,7 @@ judge_append_only_file() {
 
 # Succeeds if the previous server had unsaved writes that its replicas had too, and has written no snapshot since.
 has_loaded_old_snapshot() {
-  { read -r _run _saved < $UNSAVED_NOTE; } 2> /dev/null && [ "$_run" != "$run" ] || return 1
+  { read -r _run _saved < "$UNSAVED_NOTE"; } 2> /dev/null && [ "$_run" != "$run" ] || return 1
   _name=$(config_value dbfilename) || _name=''
   if [ -n "$_name" ]; then _time=$(times_of "$folder/$_name"); else _time=$(times_of "$folder"/*.rdb | tail -n 1); fi
   [ -n "$_time" ] && [ "$_time" -le "$_saved" ]
@@ -58,9 +58,9 @@ has_loaded_old_snapshot() {
 note_unsaved_writes() {
   case $(field role "$info")/$(field aof_enabled "$info")/$(field connected_slaves "$info")/$(field rdb_changes_since_last_save "$info") in
   master/0/[1-9]*/[1-9]*) _note="$run $(field rdb_last_save_time "$info")";;
-  *) _note=''; [ -s $UNSAVED_NOTE ] || return 0;;
+  *) _note=''; [ -s "$UNSAVED_NOTE" ] || return 0;;
   esac
-  { printf '%s' "${_note:+$_note$NEWLINE}" > $UNSAVED_NOTE; } 2> /dev/null || true
+  { printf '%s' "${_note:+$_note$NEWLINE}" > "$UNSAVED_NOTE"; } 2> /dev/null || true
 }
 
 judge_start() {
@@ -100,9 +100,9 @@ print_identity() {
   if [ -n "${KEEPS_DATA:-}" ] && [ "$size" != 0 ] && [ "$(cli exists guardian)" = 1 ]; then own_keys=1 size=$((size - 1)); fi
   if find_folder; then is_folder_known=true; else is_folder_known=false; fi
   run=$(field run_id "$info")
-  { read -r noted_run noted < $START_NOTE; } 2> /dev/null && [ "$noted_run" = "$run" ] || noted=''
+  { read -r noted_run noted < "$START_NOTE"; } 2> /dev/null && [ "$noted_run" = "$run" ] || noted=''
   if has_copied_a_primary; then start=found; else start=${noted:-$(judge_start)}; fi
-  [ "$start" = "$noted" ] || { echo "$run $start" > $START_NOTE; } 2> /dev/null || true
+  [ "$start" = "$noted" ] || { echo "$run $start" > "$START_NOTE"; } 2> /dev/null || true
   if [ "$start" != found ] && [ "$(field role "$info")" = master ] && ! is_new_shard; then
     echo "created: $run"
     case $start in nothing) ;; outdated) echo 'outdated: yes';; *) echo "emptied: $start";; esac

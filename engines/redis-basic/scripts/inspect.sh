@@ -4,4 +4,5 @@ set -eu
 . ./storage.sh
 . ./logins.sh
 . ./inspection.sh
+# shellcheck disable=SC2119 # It has no further findings.
 run_inspection

@@ -16,6 +16,7 @@ check_fencing() {
   fi
 }
 
+# shellcheck disable=SC2119 # It has no further findings.
 case ${GUARDIAN_HOOK:-} in identity | inspect | *certificate*) run_inspection; exit;; esac
 check_folder
 check_login

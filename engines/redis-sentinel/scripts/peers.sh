@@ -28,7 +28,9 @@ group_field() { records "$(ask_sentinel "$1" "$2" master "$group")" "$3"; }
 # Prints the host and port of each running Sentinel, and the length of its list including itself.
 list_lengths() {
   echo "$live" | while read -r _host _port; do
-    [ -n "$_host" ] && _count=$(group_field "$_host" "$_port" num-other-sentinels) && [ -n "$_count" ] || continue
+    [ -n "$_host" ] || continue
+    _count=$(group_field "$_host" "$_port" num-other-sentinels) || continue
+    [ -n "$_count" ] || continue
     echo "$_host $_port $((_count + 1))"
   done
 }

@@ -7,9 +7,9 @@ adjust_repl_timeout() {
   saved=${GUARDIAN_DIR:-/guardian}/redis-repl-timeout link=''
   case $1 in *master_link_status:down*) link=$(cli role | sed -n 4p);; esac
   if [ "$link" = connecting ]; then
-    [ -s $saved ] || cli config get repl-timeout | sed -n 2p | grep . > $saved || return 0
+    [ -s "$saved" ] || cli config get repl-timeout | sed -n 2p | grep . > "$saved" || return 0
     cli config set repl-timeout 2
-  elif [ -s $saved ]; then
-    cli config set repl-timeout "$(cat $saved)" && rm $saved
+  elif [ -s "$saved" ]; then
+    cli config set repl-timeout "$(cat "$saved")" && rm "$saved"
   fi
 }

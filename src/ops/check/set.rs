@@ -65,12 +65,14 @@ pub(crate) async fn check(
             if files.is_empty() { approved_policy(&set, &policies)? } else { manifests::policy_among(&set.object, &policies)? };
         let selected = guarded().filter(|(_, other)| other.name == policy.name).map(|(set, _)| set);
         for other in selected.filter(|other| !names.contains(&other.name())) {
-            checks.push(
-                findings::also_selected(policy, other.name(), guardian_recognition::rules::misfit(other, policy, &around)).into(),
-            );
+            checks.push(findings::also_selected(
+                policy,
+                other.name(),
+                guardian_recognition::rules::misfit(other, policy, &around),
+            ));
         }
         match guardian_recognition::rules::misfit(&set.object, policy, &around) {
-            Some(why) if name.is_none() => checks.push(findings::also_selected(policy, own, Some(why)).into()),
+            Some(why) if name.is_none() => checks.push(findings::also_selected(policy, own, Some(why))),
             _ => checks.extend(against(&set, policy).await?),
         }
     }

@@ -81,7 +81,7 @@ fn missing(member: &Member, view: &View) -> Option<String> {
 }
 
 fn containers<'a>(member: &'a Member, pod: &'a Pod) -> impl Iterator<Item = &'a str> {
-    let first = pod.spec().containers().first().map(|container| container.name()).unwrap_or_default();
+    let first = pod.spec().containers().first().map(guardian_objects::Container::name).unwrap_or_default();
     member.policy.runner_containers(first).into_iter()
 }
 

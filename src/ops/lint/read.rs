@@ -138,7 +138,7 @@ impl Manifests {
             }
             Some(Found::Bare) => match kustomize.generated(item.document.file()) {
                 None => {
-                    self.found.push(item.locate(rule::BARE_POLICY, &[], format!("a document of kind {}", guardian_policy::KIND)))
+                    self.found.push(item.locate(rule::BARE_POLICY, &[], format!("a document of kind {}", guardian_policy::KIND)));
                 }
                 Some(map) => match guardian_policy::parse(&map.name, &map.data) {
                     _ if !map.has_label => {

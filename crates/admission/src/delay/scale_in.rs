@@ -40,7 +40,7 @@ pub(crate) fn judge(review: &Review<'_>, facts: &ClusterFacts) -> Verdict {
     let mut verdict = Verdict::untouched(Reason::NothingToGuard);
     let scaling = Scaling {
         name,
-        uid: &old.uid(),
+        uid: old.uid(),
         from: stateful_set::of_scale(old),
         to: stateful_set::of_scale(new),
         annotations: &set.annotations,
@@ -64,7 +64,7 @@ pub(crate) fn of_set(review: &Review<'_>, old: &StatefulSet, new: &StatefulSet, 
         return;
     }
     let (name, uid, annotations) = (new.name(), old.uid(), new.annotations());
-    let scaling = Scaling { name: &name, uid: &uid, from, to, annotations: &annotations };
+    let scaling = Scaling { name, uid, from, to, annotations: &annotations };
     let is_template_new = !matches!(verdict.reason, Reason::TemplateUnchanged | Reason::Restored);
     scaling.decide(
         &StoredObject { whole: shuts_down.then(|| Arc::new(new.clone())), ..stateful_set::stored_object(old) },

@@ -97,7 +97,7 @@ fn delay(review: &Review<'_>, facts: &ClusterFacts, now: Timestamp) -> Option<St
     let settings = policy.update.as_ref()?;
     let (namespace, set) = (review.namespace.as_ref(), new.name());
     if let Some(waits) = settings.waits(new.strategy_type() == "OnDelete", now) {
-        return Some(waits.warning(namespace, &set));
+        return Some(waits.warning(namespace, set));
     }
     let away = new.replicas().checked_sub(old.ready_replicas()).filter(|away| *away > 0)?;
     Some(format!(

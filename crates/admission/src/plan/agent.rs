@@ -118,7 +118,7 @@ fn excess(cx: &Context<'_>) -> Option<String> {
         if limits.most_of_a_pod(resource).is_some_and(|most| together > most) {
             return Some(format!("with it, the {name} {kind} of a pod exceed what a LimitRange allows"));
         }
-        let replicas = u64::try_from(cx.set.replicas()).unwrap_or_default();
+        let replicas = u64::from(cx.set.replicas());
         if !matches!(cx.agent, Agent::Written(_))
             && limits.left(kind, resource).is_some_and(|left| more.saturating_mul(replicas) > left)
         {

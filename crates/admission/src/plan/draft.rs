@@ -52,7 +52,7 @@ impl<'a> Agent<'a> {
     pub(crate) fn of(template: &'a Value, record: Option<&InjectionRecord>, policy: &Policy) -> Self {
         match record {
             Some(record) if record.parts.contains_key(names::AGENT) => {
-                let sidecar = items(template, "initContainers").find(|container| is_named(*container, names::AGENT));
+                let sidecar = items(template, "initContainers").find(|container| is_named(container, names::AGENT));
                 Self::Written(sidecar.and_then(|sidecar| sidecar.get("resources")))
             }
             Some(record) if record.policy == policy.name && record.revision == policy.revision => Self::LeftOut,
@@ -92,7 +92,7 @@ impl<'a> Context<'a> {
     pub(super) fn container(&self, hook: Option<&Hook>) -> &'a Value {
         let name = hook.and_then(|h| h.container.as_ref()).or(self.policy.container.as_ref());
         let mut containers = items(self.template, "containers");
-        containers.find(|c| name.is_none_or(|name| is_named(*c, name))).unwrap_or(NULL)
+        containers.find(|c| name.is_none_or(|name| is_named(c, name))).unwrap_or(NULL)
     }
 }
 

@@ -47,7 +47,7 @@ pub(super) fn change(cx: &Context<'_>, place: usize, draft: &mut Draft) {
 /// The application's mounts that a container can have before the user's init container number `place` runs.
 pub(super) fn mounts<'a>(cx: &Context<'a>, place: usize, application: &'a Value) -> impl Iterator<Item = &'a Value> {
     let template = cx.template;
-    list(application, "volumeMounts").filter(move |mount| !is_written_later(template, place, *mount))
+    list(application, "volumeMounts").filter(move |mount| !is_written_later(template, place, mount))
 }
 
 /// Whether the mount shows a file or directory that one of the user's init containers has yet to write. The kubelet would create a directory of its name,
@@ -58,14 +58,13 @@ fn is_written_later(template: &Value, place: usize, mount: &Value) -> bool {
     let volume = text("name");
     let is_above = |other: &Value| {
         let above = sub_path(other).unwrap_or_default();
-        is_named(other, &volume) && above != path && Path::new(path).starts_with(above)
+        is_named(other, volume) && above != path && Path::new(path).starts_with(above)
     };
     let mut inits = items(template, "initContainers");
     // The first one that can write there does: the others change what they find.
     inits.position(|init| list(init, "volumeMounts").any(is_above)).is_some_and(|at| at >= place)
         && text("mountPath") != "/tmp"
-        && items(template, "volumes")
-            .any(|v| is_named(v, &volume) && (v.get("emptyDir").or_else(|| v.get("ephemeral"))).is_some())
+        && items(template, "volumes").any(|v| is_named(v, volume) && (v.get("emptyDir").or_else(|| v.get("ephemeral"))).is_some())
 }
 
 /// The part of the volume that is mounted; `None` if it is all of it.

@@ -169,7 +169,7 @@ fn runs_on_windows(template: &Value) -> bool {
 }
 
 /// Changes the template in `editor`, which contains what `record` says, to `user` (the user's part of it) plus what is `wanted`.
-pub(super) fn write<'a>(editor: &mut PatchBuilder, user: &'a Value, record: Option<&InjectionRecord>, wanted: Option<Wanted>) {
+pub(super) fn write(editor: &mut PatchBuilder, user: &Value, record: Option<&InjectionRecord>, wanted: Option<Wanted>) {
     let guarded = wanted.is_some();
     let volume = wanted.as_ref().map(|wanted| wanted.volume.clone());
     let (inits, place, wanted) = wanted.map_or((Vec::new(), 0, None), |w| (w.init_containers, w.place, Some(w.record)));
@@ -193,7 +193,7 @@ fn write_volume(editor: &mut PatchBuilder, wanted: Option<Value>) {
 }
 
 /// Sets the recorded fields to what is wanted; fields that are no longer wanted get the user's values back.
-fn write_scalars<'a>(editor: &mut PatchBuilder, user: &'a Value, record: Option<&InjectionRecord>, mut wanted: Scalars) {
+fn write_scalars(editor: &mut PatchBuilder, user: &Value, record: Option<&InjectionRecord>, mut wanted: Scalars) {
     let written = record.into_iter().flat_map(|record| record.scalars.keys());
     let mut paths: Vec<ScalarPath> = written.chain(wanted.keys()).cloned().collect();
     // A field that no record contains was still the guardian's if the user's part has another value there.
@@ -207,12 +207,12 @@ fn write_scalars<'a>(editor: &mut PatchBuilder, user: &'a Value, record: Option<
     paths.dedup();
     for path in paths {
         let ours = wanted.remove(&path).map(|scalar| scalar.wrote);
-        path.write(editor, ours.or_else(|| path.find(user).map(Value::clone)));
+        path.write(editor, ours.or_else(|| path.find(user).cloned()));
     }
 }
 
 /// Sets the wanted keys with the guardian's prefix in a map of the template's metadata, and removes all others.
-fn write_keys<'a, const N: usize>(editor: &mut PatchBuilder, map: &'static str, keys: [(&str, Option<Value>); N]) {
+fn write_keys<const N: usize>(editor: &mut PatchBuilder, map: &'static str, keys: [(&str, Option<Value>); N]) {
     for key in template::our_keys(editor.document(), map) {
         if !keys.iter().any(|(name, value)| *name == key && value.is_some()) {
             editor.unset(&["metadata", map], &key, 1);

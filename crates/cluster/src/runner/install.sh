@@ -28,18 +28,18 @@ machine=$(uname -m 2> /dev/null) || machine=$architecture
 [ "$machine" = "$architecture" ] || refuse 3 "its node has the architecture $machine, and that of the controller is $architecture"
 
 # A link could lead to a persistent volume.
-[ -d "$parent" ] && [ ! -L "$parent" ] || refuse 1 "$parent is no folder"
+if [ ! -d "$parent" ] || [ -L "$parent" ]; then refuse 1 "$parent is no folder"; fi
 # The server often runs as another user than root, and must not be able to replace a folder from which root runs programs.
 if [ -O / ] && [ "$parent" != / ]; then
-  [ -O "$parent" ] && [ -k "$parent" ] || refuse 1 "other users than root can rename the files in $parent"
+  if [ ! -O "$parent" ] || [ ! -k "$parent" ]; then refuse 1 "other users than root can rename the files in $parent"; fi
 fi
 if [ "$age" = new ]; then
   mkdir "$folder" 2> /dev/null || refuse 1 "$parent is not writable"
 else
-  [ -d "$folder/run" ] && [ -O "$folder" ] && [ ! -L "$folder" ] || refuse 1 "the earlier folder is gone"
+  if [ ! -d "$folder/run" ] || [ ! -O "$folder" ] || [ -L "$folder" ]; then refuse 1 "the earlier folder is gone"; fi
 fi
 
-cat > "$folder/upload" && [ "$(wc -c < "$folder/upload")" -eq "$bytes" ] && chmod 700 "$folder/upload" || give_up "$parent has no room"
+{ cat > "$folder/upload" && [ "$(wc -c < "$folder/upload")" -eq "$bytes" ] && chmod 700 "$folder/upload"; } || give_up "$parent has no room"
 export GUARDIAN_DIR="$folder"
 "$folder/upload" install --private 2> /dev/null
 code=$?

@@ -78,7 +78,7 @@ impl<'a> ImageTrial<'a> {
                 "its template names {image}, which no ready pod runs. Finish that update, or take it back"
             ));
         };
-        let running_id = witness.status_of(server.name()).map(|status| status.image_id()).unwrap_or_default();
+        let running_id = witness.status_of(server.name()).map(guardian_objects::ContainerStatus::image_id).unwrap_or_default();
         if running_id.is_empty() {
             return Outcome::Unknown(format!("the status of {} does not name its image", witness.name()));
         }

@@ -117,7 +117,7 @@ needs_short_wal() {
 SHORT_WAL=${GUARDIAN_DIR:-/guardian}/load-keeps-wal-short
 
 keep_wal_short() {
-  while [ -e $SHORT_WAL ]; do
+  while [ -e "$SHORT_WAL" ]; do
     query "select 'checkpoint' from pg_control_checkpoint() where pg_current_wal_lsn() - redo_lsn > 1e8 \\gexec" || return 0
     sleep 1
   done
@@ -126,7 +126,7 @@ keep_wal_short() {
 # Runs the rest of the dump, and prints the output and the errors of psql.
 run_dumped_sql() (
   if needs_short_wal; then
-    : > $SHORT_WAL
+    : > "$SHORT_WAL"
     keep_wal_short > /dev/null 2>&1 &
     trap 'rm $SHORT_WAL; wait' EXIT
   fi
