@@ -7,7 +7,7 @@ use futures::StreamExt as _;
 use guardian_cluster::clock::Clock;
 use guardian_cluster::mutex::Mutex;
 use guardian_status::Observation;
-use guardian_status::notification::{Health, Observed, Outbox, Reach, Report, WebhookState};
+use guardian_status::notification::{Format, Health, Observed, Outbox, Reach, Report, WebhookState};
 use prometheus::{IntGauge, Registry};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -31,6 +31,8 @@ const BETWEEN_MESSAGES: Duration = Duration::from_secs(1);
 const HEARTBEAT_EVERY: Duration = Duration::from_secs(60);
 /// The heartbeat stops if no round has read and delivered everything for this long.
 const HEALTHY_FOR: Duration = Duration::from_mins(2);
+/// Teams may turn a workflow off after 90 days without a message.
+const SIGN_OF_LIFE_EVERY: Duration = Duration::from_hours(30 * 24);
 
 struct Notifier {
     cluster: Cluster,
@@ -75,7 +77,7 @@ pub(crate) async fn run(cluster: Cluster, identity: String, secret: PathBuf, fai
     while !notifier.receiver.is_mounted() {
         sleep(LOOK_EVERY).await;
     }
-    tokio::join!(notifier.leadership.follow(&notifier.cluster), notifier.take_turns(), notifier.answer_tests(), notifier.beat());
+    tokio::join!(notifier.leadership.follow(&notifier.cluster), notifier.take_turns(), notifier.answer_tests(), notifier.beat(), notifier.keep_workflow_on());
 }
 
 impl Notifier {
@@ -92,6 +94,22 @@ impl Notifier {
                 tracing::warn!(why = refusal.why, "the heartbeat was not delivered");
             }
             sleep(HEARTBEAT_EVERY).await;
+        }
+    }
+
+    /// The moments follow from the clock, so a new leader needs no record of the last one.
+    async fn keep_workflow_on(&self) {
+        loop {
+            let period = SIGN_OF_LIFE_EVERY.as_secs();
+            sleep(Duration::from_secs(period - now().as_second().unsigned_abs() % period)).await;
+            let leads = timeout(LOOK_EVERY, self.leadership.until(Standing::Leads)).await.is_ok();
+            let style = self.receiver.style().unwrap_or_default();
+            if leads
+                && style.format == Format::Teams
+                && let Err(refusal) = self.receiver.post(style.format, &style.sign_of_life()).await
+            {
+                tracing::warn!(why = refusal.why, "the monthly message was not delivered");
+            }
         }
     }
 

@@ -9,6 +9,7 @@ use std::time::Duration;
 use guardian_status::notification::{Body, Format, Message, Style};
 use http::header::USER_AGENT;
 use http::{Method, Request, Uri};
+use http_body_util::BodyExt as _;
 use kube::Config;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
@@ -25,6 +26,8 @@ const FORMAT: &str = "format";
 const CLUSTER: &str = "cluster-name";
 
 const TIMEOUT: Duration = Duration::from_secs(20);
+/// healthchecks.io answers this with the status 200.
+const UNKNOWN_CHECK: &[u8] = b"OK (not found)";
 
 pub(super) struct Receiver {
     /// The folder in which the Secret is mounted.
@@ -68,11 +71,16 @@ impl Receiver {
     }
 
     pub(super) async fn post(&self, format: Format, message: &Message) -> Result<(), Refusal> {
-        self.send(URL, Method::POST, format.body(message)).await
+        self.send(URL, Method::POST, format, format.body(message)).await.map(drop)
     }
 
     pub(super) async fn beat(&self) -> Result<(), Refusal> {
-        self.send(HEARTBEAT_URL, Method::GET, Body { headers: Vec::new(), content: String::new() }).await
+        let empty = Body { headers: Vec::new(), content: String::new() };
+        let answer = self.send(HEARTBEAT_URL, Method::GET, Format::default(), empty).await?;
+        if answer.starts_with(UNKNOWN_CHECK) {
+            return Err(format!("the server in `{HEARTBEAT_URL}` does not know this check: copy its address again").into());
+        }
+        Ok(())
     }
 
     fn read(&self, key: &str) -> Option<String> {
@@ -81,7 +89,8 @@ impl Receiver {
         Some(text.trim().to_owned()).filter(|value| !value.is_empty())
     }
 
-    async fn send(&self, key: &str, method: Method, body: Body) -> Result<(), Refusal> {
+    /// Returns the beginning of the response's body.
+    async fn send(&self, key: &str, method: Method, format: Format, body: Body) -> Result<Vec<u8>, Refusal> {
         let missing = || {
             format!(
                 "the Secret for notifications is missing or has no key `{key}`. A change takes up to two minutes to reach the controller"
@@ -97,13 +106,14 @@ impl Receiver {
         }
         let client = transport::client(&config, "the receiver", Patience::COMMAND)
             .map_err(|_| format!("`{PROXY}` or `{AUTHORITY}` in the Secret is invalid"))?;
-        let query = address.query().map(|query| format!("?{query}")).unwrap_or_default();
-        let request = Request::builder().method(method).uri(format!("{}{query}", address.path()));
+        let query = format.query(address.query().unwrap_or_default());
+        let separator = if query.is_empty() { "" } else { "?" };
+        let request = Request::builder().method(method).uri(format!("{}{separator}{query}", address.path()));
         let request = body.headers.into_iter().fold(request, |request, (name, value)| request.header(name, value));
         let request =
             request.header(USER_AGENT, "stateful-guardian").body(body.content.into_bytes().into()).map_err(|_| invalid())?;
         let (status, problem) = match timeout(TIMEOUT, client.send(request)).await {
-            Ok(Ok(response)) if response.status().is_success() => return Ok(()),
+            Ok(Ok(response)) if response.status().is_success() => return Ok(beginning(response.into_body()).await),
             Ok(Ok(response)) => (Some(response.status().as_u16()), format!("has responded with {}", response.status())),
             Ok(Err(error)) => (None, format!("cannot be reached: {}", cause(&error))),
             Err(_) => (None, format!("has not responded within {} s", TIMEOUT.as_secs())),
@@ -119,6 +129,14 @@ impl Receiver {
             return Err(format!("`{AUTHORITY}` in the Secret has no certificate in PEM format"));
         }
         Ok(own.iter().chain(webpki_root_certs::TLS_SERVER_ROOT_CERTS).map(|certificate| certificate.to_vec()).collect())
+    }
+}
+
+/// The status has said that the request has arrived, so a body that is late or cut off counts as empty.
+async fn beginning(mut body: kube::client::Body) -> Vec<u8> {
+    match timeout(TIMEOUT, body.frame()).await {
+        Ok(Some(Ok(frame))) => frame.into_data().unwrap_or_default().into(),
+        _ => Vec::new(),
     }
 }
 

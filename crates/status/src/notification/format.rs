@@ -90,11 +90,23 @@ impl Format {
             Self::Discord
         } else if is_in("chat.googleapis.com") {
             Self::GoogleChat
+        } else if is_in("api.powerplatform.com") || is_in("logic.azure.com") {
+            Self::Teams
         } else if is_in("ntfy.sh") && !has_template {
             Self::Ntfy
         } else {
             Self::Slack
         }
+    }
+
+    /// The query of the address for a message. Without `wait`, Discord reports no error for a message that it has not saved.
+    #[must_use]
+    pub fn query(self, given: &str) -> String {
+        let mut pairs = Vec::from_iter(given.split('&').filter(|pair| !pair.is_empty()));
+        if self == Self::Discord && !pairs.iter().any(|pair| pair.starts_with("wait=")) {
+            pairs.push("wait=true");
+        }
+        pairs.join("&")
     }
 
     /// The request that posts a message.

@@ -49,6 +49,12 @@ impl Style {
         self.plain(&format!("This is a test message from {}.", self.sender()))
     }
 
+    /// The message that keeps a workflow of Teams from being turned off for lack of use.
+    #[must_use]
+    pub fn sign_of_life(&self) -> Message {
+        self.plain(&format!("This monthly message from {} keeps this workflow turned on.", self.sender()))
+    }
+
     /// Stands in for a report that the receiver has refused. It has no name of that report, because the name may be the reason.
     #[must_use]
     pub fn notice_of_refusal(&self) -> Message {

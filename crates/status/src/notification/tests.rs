@@ -199,9 +199,19 @@ fn a_well_known_address_has_its_format_unless_it_reads_the_default_body() {
         ("discord.com", "/api/webhooks/1/t/slack", "", Format::Slack),
         ("notdiscord.com", "/", "", Format::Slack),
         ("chat.googleapis.com", "/v1/spaces/a/messages", "key=k", Format::GoogleChat),
+        ("a1.03.environment.api.powerplatform.com", "/powerautomate/automations/direct", "sig=s", Format::Teams),
+        ("prod-12.westeurope.logic.azure.com", "/workflows/a/triggers/manual/paths/invoke", "sig=s", Format::Teams),
         ("ntfy.sh", "/topic", "", Format::Ntfy),
         ("ntfy.sh", "/topic", "tpl=yes&m=text", Format::Slack),
     ] {
         assert_eq!(Format::of_address(host, path, query), expected, "{host}{path}?{query}");
     }
+}
+
+#[test]
+fn discord_is_asked_to_confirm_a_message() {
+    assert_eq!(Format::Discord.query(""), "wait=true");
+    assert_eq!(Format::Discord.query("thread_id=1"), "thread_id=1&wait=true");
+    assert_eq!(Format::Discord.query("wait=false"), "wait=false");
+    assert_eq!(Format::Slack.query("t=1"), "t=1");
 }

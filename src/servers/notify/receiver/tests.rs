@@ -71,3 +71,20 @@ async fn an_error_has_its_cause_and_no_part_of_the_address() {
         assert!(error.contains(cause) && !error.contains("localhost") && !error.contains("token"), "{error}");
     }
 }
+
+#[tokio::test]
+async fn a_heartbeat_fails_if_the_service_does_not_know_its_check() {
+    for (answer, is_known) in [("OK", true), ("", true), ("OK (not found)", false)] {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let folder = tempfile::tempdir().unwrap();
+        std::fs::write(folder.path().join(HEARTBEAT_URL), format!("http://{}/uuid", listener.local_addr().unwrap())).unwrap();
+        let serve = async {
+            let (mut stream, _) = listener.accept().await.unwrap();
+            read_until(&mut stream, "\r\n\r\n").await.unwrap();
+            stream.write_all(format!("HTTP/1.1 200 OK\r\ncontent-length: {}\r\n\r\n{answer}", answer.len()).as_bytes()).await.unwrap();
+        };
+        let receiver = Receiver { secret: folder.path().to_owned() };
+        let (result, ()) = tokio::join!(receiver.beat(), serve);
+        assert_eq!(result.is_ok(), is_known, "{answer}: {result:?}");
+    }
+}
