@@ -55,7 +55,9 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
     if args.notify {
         connection.run(async |cluster| notify::request_test(&cluster).await)?;
         anstream::println!("Each address in the Secret has accepted the controller's test.");
-        say!("Look for the message in your chat. A workflow of Teams accepts every request, also one that it then fails to post.");
+        say!(
+            "Look for the message in your chat. A workflow of Teams accepts every request, also one that it then fails to post."
+        );
         return Ok(());
     }
     let checks = connection.run(async |cluster| {

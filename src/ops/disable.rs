@@ -5,7 +5,6 @@ pub(crate) mod unpin;
 
 use std::time::Duration;
 
-use guardian_admission::in_place;
 use guardian_cluster::managers;
 use guardian_hook::protocol::FOREVER;
 use guardian_objects::{Pod, Service, StatefulSet, names, ordinal};
@@ -121,7 +120,7 @@ pub(crate) async fn disable(cluster: &Cluster, namespace: &str, dry_run: bool) -
     free_update(cluster, namespace, dry_run).await?;
     if !dry_run {
         // A user who may not read the StatefulSets can still disable the namespace.
-        for object in cluster.sets(namespace).await.unwrap_or_default().into_iter().filter(in_place::is_marked) {
+        for object in cluster.sets(namespace).await.unwrap_or_default().into_iter().filter(removal::has_marks) {
             removal::release_pods(&Set { cluster: cluster.clone(), namespace: namespace.to_owned(), object, is_dry_run: false })
                 .await?;
         }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use guardian_cluster::in_place;
 use guardian_cluster::runner::PodExec;
 use guardian_hook::protocol::{Facts, PROTOCOL};
-use guardian_objects::{Pod, Service, names};
+use guardian_objects::{Pod, Service, StatefulSet, names};
 use guardian_policy::{Policy, Program};
 use guardian_restart::{first_restart, leaving};
 use serde_json::json;
@@ -125,7 +125,7 @@ fn needs_our_shell(policy: &Policy, error: &ExecError) -> bool {
     policy.inject.shell.is_some() || error.obstacle.is_some_and(|obstacle| obstacle != Obstacle::Forbidden)
 }
 
-/// Takes the runners and the labels from the pods that are guarded in place, and then the mark from their StatefulSet. No pod restarts.
+/// Takes the runners and the labels from the pods that are guarded in place, and then the marks from their StatefulSet. No pod restarts.
 /// The controller does the same, unless it is down.
 pub(crate) async fn release_pods(set: &Set) -> Result<(), Failure> {
     let client = &set.cluster.client;
@@ -135,10 +135,15 @@ pub(crate) async fn release_pods(set: &Set) -> Result<(), Failure> {
         let released = in_place::release(client, &exec, &set.namespace, pod.name()).await;
         released.map_err(|why| format!("pod {} keeps the guardian's runner: {why}. Repeat this command", pod.name()))?;
     }
-    if view.set.annotation(names::IN_PLACE).is_some() {
-        set.merge(&json!({"metadata": {"annotations": {(names::IN_PLACE): null}}})).await?;
+    if has_marks(&view.set) {
+        set.merge(&json!({"metadata": {"annotations": {(names::IN_PLACE): null, (names::HEALTH): null}}})).await?;
     }
     Ok(())
+}
+
+/// Whether a StatefulSet has annotations that only a running controller keeps current.
+pub(crate) fn has_marks(set: &StatefulSet) -> bool {
+    [names::IN_PLACE, names::HEALTH].into_iter().any(|key| set.annotation(key).is_some())
 }
 
 /// Has the runners skip `preStop`, which would hand the primary's role to a pod that its Service does not select.

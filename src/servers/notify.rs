@@ -1,4 +1,4 @@
-//! Posts the problems of all StatefulSets to a receiver, and calls a heartbeat address, while this controller leads.
+//! Shows the problems of all StatefulSets to kubectl, posts them to a receiver, and calls a heartbeat address, while this controller leads.
 //!
 //! It shares nothing with the controller but the client, so a slow receiver delays no hook.
 //!
@@ -6,6 +6,7 @@
 //! |---|---|
 //! | `leadership` | follows whether this controller leads |
 //! | `notifier` | runs the rounds, the test messages and the heartbeat |
+//! | `publisher` | writes the Events and the annotation that kubectl shows |
 //! | `webhook` | tests whether the API server reaches the webhook |
 //! | `delivery` | posts reports, so that one which is refused blocks no other |
 //! | `receiver` | the addresses in the mounted Secret, and the requests to them |
@@ -14,6 +15,7 @@
 mod delivery;
 mod leadership;
 mod notifier;
+mod publisher;
 mod receiver;
 mod store;
 mod webhook;

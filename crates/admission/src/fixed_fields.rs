@@ -13,6 +13,7 @@ use crate::json::NULL;
 const TEMPLATES: &str = "volumeClaimTemplates";
 const RECREATE: &str =
     "Keep the old value, or recreate the StatefulSet after `kubectl delete --cascade=orphan`, which keeps its pods and PVCs";
+const MIGRATE: &str = "To move the data, also give the StatefulSet another name, and run `guardian migrate` with that manifest";
 
 /// Adds a warning for each such field that the request changes.
 pub(super) fn warn(review: &Review<'_>, mut verdict: Verdict) -> Verdict {
@@ -70,7 +71,8 @@ fn of_template(old: &Claim, new: &Claim) -> Vec<String> {
         _ => {}
     }
     for field in old.fields_changed_in(new) {
-        warnings.push(format!("{field} in {TEMPLATES} cannot be changed. {RECREATE}"));
+        let remedy = if field.ends_with("storageClassName") { MIGRATE } else { RECREATE };
+        warnings.push(format!("{field} in {TEMPLATES} cannot be changed. {remedy}"));
     }
     warnings
 }

@@ -10,6 +10,7 @@ use guardian_cluster::clock::Clock;
 use guardian_cluster::errors;
 use guardian_cluster::mutex::Mutex;
 use guardian_objects::names::REPORTER;
+use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ObjectReference;
 use k8s_openapi::api::events::v1::Event;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{MicroTime, ObjectMeta};
@@ -37,13 +38,18 @@ pub(super) struct Events {
 }
 
 /// The content of an Event.
-pub(super) struct EventContent<'a> {
-    pub(super) warning: bool,
-    pub(super) reason: &'a str,
-    pub(super) action: &'a str,
-    pub(super) note: &'a str,
+#[derive(Debug)]
+pub struct EventContent<'a> {
+    /// Whether its type is `Warning`, and not `Normal`.
+    pub warning: bool,
+    /// The word by which users filter Events.
+    pub reason: &'a str,
+    /// What the controller has done.
+    pub action: &'a str,
+    /// The message. Only its first kilobyte is kept.
+    pub note: &'a str,
     /// Part of the Event's name, together with the object: sending the same twice creates one Event.
-    pub(super) id: u64,
+    pub id: u64,
 }
 
 /// Completes when the Event has been sent or has failed.
@@ -58,7 +64,7 @@ impl Events {
     /// Sends an Event. Nothing depends on it: a failure is logged and counted, and callers wait no longer than [`sent`] does.
     pub(super) fn send(&self, namespace: &str, object: &ObjectReference, content: &EventContent<'_>) -> Sent {
         let (done, told) = oneshot::channel();
-        let event = self.event(namespace, object, content);
+        let event = content.event(namespace, object, &self.identity, self.clock.now());
         let (api, made): (Api<Event>, _) = (Api::namespaced(self.client.clone(), namespace), self.made.clone());
         let mut under_way = self.under_way.lock();
         while under_way.try_join_next().is_some() {}
@@ -81,21 +87,25 @@ impl Events {
         });
         told
     }
+}
 
-    fn event(&self, namespace: &str, object: &ObjectReference, content: &EventContent<'_>) -> Event {
+impl EventContent<'_> {
+    /// The Event about an object, from the controller with this identity.
+    #[must_use]
+    pub fn event(&self, namespace: &str, object: &ObjectReference, identity: &str, now: Timestamp) -> Event {
         let object = ObjectReference { namespace: Some(namespace.to_owned()), ..object.clone() };
-        let name = format!("{}.{:016x}", object.name.as_deref().unwrap_or_default(), content.id);
-        let mut note = content.note.to_owned();
+        let name = format!("{}.{:016x}", object.name.as_deref().unwrap_or_default(), self.id);
+        let mut note = self.note.to_owned();
         note.truncate(note.floor_char_boundary(MAX_NOTE));
         Event {
             metadata: ObjectMeta { name: Some(name), namespace: Some(namespace.to_owned()), ..ObjectMeta::default() },
-            event_time: Some(MicroTime(self.clock.now())),
+            event_time: Some(MicroTime(now)),
             reporting_controller: Some(REPORTER.to_owned()),
-            reporting_instance: Some(self.identity.clone()),
-            action: Some(content.action.to_owned()),
-            reason: Some(content.reason.to_owned()),
+            reporting_instance: Some(identity.to_owned()),
+            action: Some(self.action.to_owned()),
+            reason: Some(self.reason.to_owned()),
             note: Some(note),
-            type_: Some(if content.warning { "Warning" } else { "Normal" }.to_owned()),
+            type_: Some(if self.warning { "Warning" } else { "Normal" }.to_owned()),
             regarding: Some(object),
             ..Event::default()
         }
@@ -109,7 +119,9 @@ pub(super) async fn sent(events: Vec<Sent>) {
     }
 }
 
-pub(super) fn object(api_version: &str, kind: &str, name: &str, uid: &str) -> ObjectReference {
+/// The object that an Event is about.
+#[must_use]
+pub fn object(api_version: &str, kind: &str, name: &str, uid: &str) -> ObjectReference {
     ObjectReference {
         api_version: Some(api_version.to_owned()),
         kind: Some(kind.to_owned()),

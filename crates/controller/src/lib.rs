@@ -36,7 +36,7 @@ mod context;
 mod copies;
 mod departed;
 mod due;
-mod events;
+pub mod events;
 mod evidence;
 mod fits;
 mod group;

@@ -109,7 +109,7 @@ impl Recorder {
                 holds.iter().find(|held| held.reason == reason && held.subject() == subject).map_or(&subject, |held| &held.why);
             tracing::warn!(namespace = set.namespace, set = set.name, reason = reason.as_str(), why, "held");
             let id = hash(&(&observed.set.uid, reason.as_str(), &subject));
-            let content = EventContent { warning: true, reason: reason.as_str(), action: "hold", note: why, id };
+            let content = EventContent { warning: !reason.is_routine(), reason: reason.as_str(), action: "hold", note: why, id };
             drop(self.send(&observed.namespace, &observed.set.name, &observed.set.uid, &content));
         }
     }

@@ -82,6 +82,8 @@ pub const UNGUARDED: &str = "stateful-guardian.io/unguarded";
 pub const UPDATE: &str = "stateful-guardian.io/update";
 /// Another one: for what the update waits, or why it has stopped.
 pub const UPDATE_WHY: &str = "stateful-guardian.io/update-why";
+/// Another one: its health, the names of its problems and the time of its last backup, as JSON.
+pub const HEALTH: &str = "stateful-guardian.io/health";
 /// Annotation of a StatefulSet or its pod template, with the tag of the database's image as its value: that image may start although the data does
 /// not seem to fit it.
 pub const ALLOW_DATA_CHANGE: &str = "stateful-guardian.io/allow-data-change";

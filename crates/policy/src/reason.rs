@@ -240,6 +240,26 @@ reasons! {
     }
 }
 
+impl WaitReason {
+    /// Whether a switchover, an update or a `rejoin` causes this wait although all goes well. It is a warning only if it lasts.
+    #[must_use]
+    pub const fn is_routine(self) -> bool {
+        matches!(
+            self,
+            Self::HeldBy
+                | Self::Quorum
+                | Self::UpdateWaits
+                | Self::RoleOutdated
+                | Self::RoleMissing
+                | Self::FailoverUnready
+                | Self::MembersNotCurrent
+                | Self::Exchange
+                | Self::VolumeGrowing
+                | Self::VolumeReplacement
+        )
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

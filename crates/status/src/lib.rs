@@ -12,9 +12,11 @@
 //! | `problems`, `observation` | what is wrong with it, and whether an earlier problem has ended |
 //! | `leaving` | what waits for a guardian that no longer acts on it |
 //! | `problem`, `failed_start` | the kinds of problems with their severities, and the cause in the log of a server that does not start |
+//! | `bulletin` | which Events and which annotation show the problems to kubectl |
 //! | `notification` | when the controller posts a problem, and in which words and format |
 
 mod backup;
+pub mod bulletin;
 mod capacity;
 mod damage;
 pub mod failed_start;

@@ -32,6 +32,8 @@ pub struct SetSummary {
     pub(super) gitops: Option<GitOps>,
     /// Its state with regard to its policy.
     pub guard: Arc<GuardStatus>,
+    /// Its annotation `stateful-guardian.io/health`.
+    pub published_health: Option<String>,
     /// Why its last missing pod could not be created, according to Kubernetes.
     pub refused: Option<String>,
     /// The end of the log of each pod that has crashed, if it has been read.
@@ -158,6 +160,7 @@ impl SetSummary {
             object: without_large_fields(set),
             gitops: set.gitops(),
             guard,
+            published_health: set.annotation(names::HEALTH).map(str::to_owned),
             refused: None,
             allowance: Allowance::of(set),
             restoring: Restoring::of(set),

@@ -245,7 +245,7 @@ async fn an_image_that_cannot_be_pulled_leaves_no_pod_down() -> Outcome {
         assert!(run(ns, "guard db --restart --dry-run").await?.ok()?.stdout.contains("quota leaves no room"));
         assert!(run(ns, "guard db --restart --yes").await?.stderr.contains("--accept-outage"));
         let said = run(ns, "guard db --restart --accept-outage --yes").await?.stderr;
-        assert!(said.contains("it is not checked") && said.contains("The change is taken back"), "{said}");
+        assert!(said.contains("it is unknown whether node") && said.contains("The change is taken back"), "{said}");
         assert_eq!(template(ns, "db").await?, before);
         ns.ready("db-0").await?;
 

@@ -26,7 +26,7 @@ pub(super) enum Standing {
 
 pub(super) struct Leadership {
     /// The name of this process in the Lease.
-    identity: String,
+    pub(super) identity: String,
     standing: watch::Sender<Standing>,
 }
 

@@ -13,6 +13,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::delivery::Delivery;
 use super::leadership::{LOOK_EVERY, Leadership, Standing};
+use super::publisher::Publisher;
 use super::receiver::{HEARTBEAT_URL, Receiver, URL};
 use super::store::Store;
 use super::webhook;
@@ -47,7 +48,6 @@ struct Notifier {
 struct Term<'r> {
     /// The result of the last test of the webhook.
     reach: &'r Mutex<Reach>,
-    summaries: Summaries,
     outbox: Outbox,
     health: Health,
     stored_outbox: Outbox,
@@ -65,7 +65,7 @@ pub(crate) fn failing_metric(registry: &Registry) -> prometheus::Result<IntGauge
 
 /// Runs for ever. `secret` is the folder in which the Secret is mounted.
 ///
-/// Until the Secret exists, this sends no request and keeps no cache. If it is deleted later, the delivery is reported as failing.
+/// Until the Secret exists, only kubectl shows the problems. If it is deleted later, the delivery is reported as failing.
 pub(crate) async fn run(cluster: Cluster, identity: String, secret: PathBuf, failing: IntGauge) {
     let notifier = Notifier {
         cluster,
@@ -74,10 +74,13 @@ pub(crate) async fn run(cluster: Cluster, identity: String, secret: PathBuf, fai
         last_good_round: Mutex::default(),
         failing,
     };
-    while !notifier.receiver.is_mounted() {
-        sleep(LOOK_EVERY).await;
-    }
-    tokio::join!(notifier.leadership.follow(&notifier.cluster), notifier.take_turns(), notifier.answer_tests(), notifier.beat(), notifier.keep_workflow_on());
+    tokio::join!(
+        notifier.leadership.follow(&notifier.cluster),
+        notifier.take_turns(),
+        notifier.answer_tests(),
+        notifier.beat(),
+        notifier.keep_workflow_on()
+    );
 }
 
 impl Notifier {
@@ -114,6 +117,9 @@ impl Notifier {
     }
 
     async fn answer_tests(&self) {
+        while !self.receiver.is_mounted() {
+            sleep(LOOK_EVERY).await;
+        }
         loop {
             self.leadership.until(Standing::Leads).await;
             if let Err(error) = self.answer_test().await {
@@ -145,7 +151,7 @@ impl Notifier {
         loop {
             self.leadership.until(Standing::Leads).await;
             tokio::select! {
-                Err(error) = self.lead() => tracing::warn!(why = error.to_string(), "notifications are delayed"),
+                () = self.lead() => {}
                 () = self.leadership.until(Standing::StandsBy) => {}
             }
             *self.last_good_round.lock() = None;
@@ -154,23 +160,13 @@ impl Notifier {
         }
     }
 
-    /// Watches the cluster and posts its problems. It returns only if the outbox cannot be read.
-    async fn lead(&self) -> Result<(), Failure> {
-        while self.has_only_heartbeat() {
-            sleep(LOOK_EVERY).await;
-        }
-        let store = Store::open(&self.cluster).await?;
-        let health = store.health().filter(|health| health.is_current(now())).unwrap_or_default();
+    fn posts_messages(&self) -> bool {
+        self.receiver.is_mounted() && !self.has_only_heartbeat()
+    }
+
+    /// Watches the cluster and reports its problems, for ever.
+    async fn lead(&self) {
         let reach = Mutex::default();
-        let mut term = Term {
-            reach: &reach,
-            summaries: Summaries::default(),
-            outbox: store.outbox(),
-            health,
-            stored_outbox: store.outbox(),
-            stored_health: store.health().unwrap_or_default(),
-            retry_at: Instant::now(),
-        };
         let (watched, changes) = Watched::start(
             &self.cluster.client,
             &Scope::Enabled,
@@ -179,27 +175,60 @@ impl Notifier {
             Clock::system(),
         );
         let rounds = async {
+            let mut summaries = Summaries::default();
+            let mut publisher = Publisher::new(&self.cluster, &self.leadership.identity);
+            let mut term = None;
             loop {
                 let changed = watched.changed.notified();
                 self.leadership.until(Standing::Leads).await;
-                self.round(&mut term, &watched).await;
+                if term.is_none() && self.posts_messages() {
+                    let begun = self.begin_term(&reach).await;
+                    term = begun.inspect_err(|error| tracing::warn!(why = error.to_string(), "notifications are delayed")).ok();
+                }
+                // What has been listed once is reported also while a watch fails. Without a list, everything would seem to be deleted.
+                let listed = watched.has_listed_all().then(|| {
+                    summaries.update(&Scope::Enabled, &watched, now());
+                    &summaries
+                });
+                if let Some(term) = &mut term {
+                    self.round(term, &watched, listed).await;
+                }
+                if let Some(summaries) = listed {
+                    publisher.publish(summaries.sets(), now()).await;
+                }
                 let _ = tokio::join!(timeout(LONGEST_PAUSE, changed), sleep(SHORTEST_PAUSE));
             }
         };
-        tokio::join!(
-            changes.for_each(async |()| watched.changed.notify_one()),
-            rounds,
-            webhook::test(&self.cluster, &watched, &reach)
-        );
-        Ok(())
+        let tests_of_webhook = async {
+            while !self.posts_messages() {
+                sleep(LOOK_EVERY).await;
+            }
+            webhook::test(&self.cluster, &watched, &reach).await;
+        };
+        tokio::join!(changes.for_each(async |()| watched.changed.notify_one()), rounds, tests_of_webhook);
     }
 
-    async fn round(&self, term: &mut Term<'_>, watched: &Watched) {
+    /// Continues with the outbox of the last leader.
+    async fn begin_term<'r>(&self, reach: &'r Mutex<Reach>) -> Result<Term<'r>, Failure> {
+        let store = Store::open(&self.cluster).await?;
+        Ok(Term {
+            reach,
+            outbox: store.outbox(),
+            health: store.health().filter(|health| health.is_current(now())).unwrap_or_default(),
+            stored_outbox: store.outbox(),
+            stored_health: store.health().unwrap_or_default(),
+            retry_at: Instant::now(),
+        })
+    }
+
+    async fn round(&self, term: &mut Term<'_>, watched: &Watched, listed: Option<&Summaries>) {
         if !watched.is_settled() {
             return;
         }
-        // What has been listed once is posted also while a watch fails. Without a list, everything would seem to be deleted.
-        let posted = if watched.has_listed_all() { self.post_what_is_due(term, watched).await } else { None };
+        let posted = match listed {
+            Some(summaries) => self.post_what_is_due(term, summaries).await,
+            None => None,
+        };
         let result = watched.failures(now()).into_iter().next().map(Err).or(posted);
         match &result {
             Some(Ok(())) => *self.last_good_round.lock() = Some(Instant::now()),
@@ -214,8 +243,8 @@ impl Notifier {
     }
 
     /// The result is `None` during the pause after a failed delivery.
-    async fn post_what_is_due(&self, term: &mut Term<'_>, watched: &Watched) -> Option<Result<(), String>> {
-        let reports = self.due_reports(term, watched);
+    async fn post_what_is_due(&self, term: &mut Term<'_>, summaries: &Summaries) -> Option<Result<(), String>> {
+        let reports = self.due_reports(term, summaries);
         if reports.is_empty() || self.has_only_heartbeat() {
             return Some(Ok(()));
         }
@@ -231,10 +260,9 @@ impl Notifier {
         Some(result)
     }
 
-    fn due_reports(&self, term: &mut Term<'_>, watched: &Watched) -> Vec<Report> {
+    fn due_reports(&self, term: &mut Term<'_>, summaries: &Summaries) -> Vec<Report> {
         let now = now();
-        term.summaries.update(&Scope::Enabled, watched, now);
-        let sets: Vec<Observation<'_>> = term.summaries.sets().filter_map(|set| set.observe(now)).collect();
+        let sets: Vec<Observation<'_>> = summaries.sets().filter_map(|set| set.observe(now)).collect();
         let reach = *term.reach.lock();
         term.health.note_webhook(reach, now);
         let webhook = WebhookState::new(&self.cluster.installation, reach);

@@ -75,7 +75,7 @@ pub(super) fn from_cluster(
     as_new(&mut object, request.destination);
     if let Some(set) = object.as_kind_mut::<StatefulSet>() {
         set.labels_mut().insert(names::TRIAL_COPY, "true");
-        set.annotations_mut().retain(|key| key != names::IN_PLACE);
+        set.annotations_mut().retain(|key| key != names::IN_PLACE && key != names::HEALTH);
     }
     let retained = |class| format!("StorageClass {class} retains volumes, so delete those of the copy afterwards");
     notes.extend(cluster.retaining(&object).map(retained));

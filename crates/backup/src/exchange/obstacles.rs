@@ -32,7 +32,8 @@ pub fn refuse_migration(
     };
     if exchange.new.sets.first().is_some_and(is_same) {
         return Err(format!(
-            "the server of StatefulSet {to} would keep its image, user, mounts, arguments and variables, so there is nothing to migrate"
+            "the server of StatefulSet {to} would keep its image, user, mounts, arguments and variables, so there is nothing to migrate. To \
+             move the data to another StorageClass, also give the StatefulSet another name, so that it gets new PVCs"
         ));
     }
     if exchange.new.sets.first().is_none_or(|layout| layout.ordinals.is_empty()) {

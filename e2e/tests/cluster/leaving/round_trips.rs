@@ -68,7 +68,7 @@ impl Database {
             let before = self.state(ns).await?;
             for flag in ["", "--restart"] {
                 let warned = run(ns, &format!("guard {} {flag} --yes", self.set)).await?.ok()?.stderr;
-                assert!(!warned.contains("it is not checked"), "{warned}");
+                assert!(!warned.contains("it is unknown whether"), "{warned}");
                 let said = run(ns, &format!("unguard {} --yes", self.set)).await?.ok()?.stdout;
                 assert!(said.contains("accepts writes"), "{said}");
                 assert_eq!(self.state(ns).await?, before);

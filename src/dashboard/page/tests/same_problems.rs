@@ -1,6 +1,7 @@
-//! `guardian status`, the dashboard and the chat show the same problems, whatever the ledger and the pods say.
+//! `guardian status`, the dashboard, the chat and kubectl show the same problems, whatever the ledger and the pods say.
 
 use guardian_policy::reason::WaitReason;
+use guardian_status::bulletin::Bulletin;
 use guardian_status::notification::{Outbox, Style};
 use guardian_status::problem::{AFTER_WAIT, Entry, Problem};
 use proptest::prelude::*;
@@ -84,7 +85,7 @@ fn posted_ids(set: &SetSummary) -> BTreeSet<String> {
 
 proptest! {
     #[test]
-    fn status_the_dashboard_and_the_chat_show_the_same_problems(set in any_set()) {
+    fn status_the_dashboard_the_chat_and_kubectl_show_the_same_problems(set in any_set()) {
         let problems = set.problems(now());
         let entries = Entry::all(&problems);
         prop_assert_eq!(entries.iter().flat_map(Entry::problems).count(), problems.len());
@@ -92,6 +93,17 @@ proptest! {
 
         let id = |problem: &Problem| format!("shop/db/{}", problem.kind.name());
         prop_assert_eq!(posted_ids(&set), problems.iter().map(id).collect::<BTreeSet<_>>());
+
+        let mut bulletin = Bulletin::default();
+        bulletin.update(&set, now() - AFTER_WAIT);
+        let due = bulletin.update(&set, now());
+        let health: Value = serde_json::from_str(&due.health.unwrap()).unwrap();
+        let names = BTreeSet::from_iter(problems.iter().map(|problem| problem.kind.name()));
+        prop_assert_eq!(&health["problems"], &json!(names));
+        prop_assert_eq!(due.warnings.len(), problems.len());
+        for (warning, problem) in due.warnings.iter().zip(&problems) {
+            prop_assert!(warning.reason == problem.kind.name() && warning.note.ends_with(&problem.details));
+        }
 
         let mut status = Vec::new();
         write_problems(&mut status, &set, &[], now()).unwrap();

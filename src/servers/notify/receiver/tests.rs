@@ -81,7 +81,10 @@ async fn a_heartbeat_fails_if_the_service_does_not_know_its_check() {
         let serve = async {
             let (mut stream, _) = listener.accept().await.unwrap();
             read_until(&mut stream, "\r\n\r\n").await.unwrap();
-            stream.write_all(format!("HTTP/1.1 200 OK\r\ncontent-length: {}\r\n\r\n{answer}", answer.len()).as_bytes()).await.unwrap();
+            stream
+                .write_all(format!("HTTP/1.1 200 OK\r\ncontent-length: {}\r\n\r\n{answer}", answer.len()).as_bytes())
+                .await
+                .unwrap();
         };
         let receiver = Receiver { secret: folder.path().to_owned() };
         let (result, ()) = tokio::join!(receiver.beat(), serve);
