@@ -21,6 +21,9 @@ const AT_ONCE: usize = 8;
 
 pub(crate) fn of_files(files: &[PathBuf]) -> Result<Report, Failure> {
     let (documents, unreadable) = manifests::read_readable(files)?;
+    if documents.is_empty() && unreadable.is_empty() {
+        return Err("the files contain no object: has the command that wrote them failed?".into());
+    }
     let mut inventory = Inventory::default();
     inventory.policies = manifests::policies(&documents).unwrap_or_default();
     let unnamed = manifests::namespace_of_unnamed(&documents);

@@ -235,7 +235,7 @@ pub(crate) fn documents(file: &str, bytes: &[u8], budget: &mut Budget) -> Result
         budget.spend(size + text.len());
         let value = node.map(|node| yaml::to_json(node, damaged)).transpose().map_err(located)?.filter(|value| !value.is_null());
         let source = Rc::new(Source { file: file.to_owned(), first_line, text, tree: OnceCell::new() });
-        documents.extend(value.into_iter().flat_map(|value| unlisted(Rc::clone(&source), value)));
+        documents.extend(value.into_iter().flat_map(|value| unlisted(&source, Vec::new(), value)));
     }
     Ok(documents)
 }
@@ -292,25 +292,30 @@ fn objects(mut first_line: u64, mut text: &str) -> Vec<(u64, String)> {
     objects
 }
 
-/// The items of a list, as printed by `kubectl get -o yaml`, or else the document itself.
-fn unlisted(source: Rc<Source>, mut value: Value) -> Vec<Document> {
+/// The items of a list, as `kubectl get -o yaml` or `jq .items` prints it, or else the value itself. `within` is its path in the document.
+fn unlisted(source: &Rc<Source>, within: Vec<String>, mut value: Value) -> Vec<Document> {
     let document = Object::from_json_ref(&value);
     let item_kind = document.kind().strip_suffix("List").map(str::to_owned);
     let version = document.api_version().to_owned();
-    let (kind, items) = match (item_kind, value.get_mut("items")) {
+    if let Value::Array(items) = &mut value
+        && items.iter().all(|item| !Object::from_json_ref(item).kind().is_empty())
+    {
+        return each_unlisted(source, &within, std::mem::take(items));
+    }
+    let (kind, mut items) = match (item_kind, value.get_mut("items")) {
         (Some(kind), Some(Value::Array(items))) => (kind, std::mem::take(items)),
         (Some(_), Some(Value::Null)) => return Vec::new(),
-        _ => return vec![Document { source, within: Vec::new(), value: Object::from_json(value) }],
+        _ => return vec![Document { source: Rc::clone(source), within, value: Object::from_json(value) }],
     };
-    let documents = items.into_iter().enumerate().map(|(at, mut item)| {
-        // The items of a list of one kind, such as a StatefulSetList, need not repeat it.
-        if !kind.is_empty()
-            && let Some(members) = item.as_object_mut()
-        {
-            members.entry("kind").or_insert_with(|| kind.as_str().into());
-            members.entry("apiVersion").or_insert_with(|| version.as_str().into());
-        }
-        Document { source: Rc::clone(&source), within: vec!["items".to_owned(), at.to_string()], value: Object::from_json(item) }
-    });
-    documents.collect()
+    // The items of a list of one kind, such as a StatefulSetList, need not repeat it.
+    for members in items.iter_mut().filter_map(Value::as_object_mut).filter(|_| !kind.is_empty()) {
+        members.entry("kind").or_insert_with(|| kind.as_str().into());
+        members.entry("apiVersion").or_insert_with(|| version.as_str().into());
+    }
+    each_unlisted(source, &[within, vec!["items".to_owned()]].concat(), items)
+}
+
+fn each_unlisted(source: &Rc<Source>, list: &[String], items: Vec<Value>) -> Vec<Document> {
+    let of_item = |(at, item): (usize, Value)| unlisted(source, [list, &[at.to_string()]].concat(), item);
+    items.into_iter().enumerate().flat_map(of_item).collect()
 }

@@ -128,8 +128,9 @@ impl SetSummary {
         let facts =
             format!("The controller has not created the ConfigMap {}, so no hook runs", guardian_ledger::name_for(self.name()));
         let remedy = format!(
-            "See whether a ResourceQuota limits ConfigMaps, and whether `guardian check -n {}` finds a fault",
-            self.namespace.name
+            "`kubectl describe -n {} statefulset {}` shows a refusal, such as that of a ResourceQuota. Otherwise run `guardian check`",
+            self.namespace.name,
+            self.name()
         );
         Some(Problem::quoting(Kind::LedgerMissing, format!("{facts}. {remedy}")).with_facts(&facts).with_remedy(&remedy))
     }

@@ -256,7 +256,7 @@ impl SetSummary {
     pub fn notes(&self) -> Vec<String> {
         let of_ledger = self.ledger().into_iter().flat_map(|ledger| ledger.notes.clone());
         let about_reserves = self.notes_about_reserves().chain(self.notes_about_crash_loops()).chain(self.note_about_damage());
-        of_ledger.chain(self.note_about_priority()).chain(about_reserves).collect()
+        of_ledger.chain(self.note_about_priority()).chain(self.note_about_pause()).chain(about_reserves).collect()
     }
 
     /// The latest snapshot of its volumes.

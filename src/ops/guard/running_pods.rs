@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use guardian_admission::in_place;
 use guardian_ledger::copied_runners::CopiedRunners;
-use guardian_objects::{Pod, names};
+use guardian_objects::{Object, Pod, names};
 use guardian_restart::first_restart;
 use serde_json::json;
 
@@ -13,6 +13,7 @@ use super::progress::is_written;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::printable;
 use crate::plumbing::outage;
+use crate::plumbing::set::Set;
 use crate::plumbing::settled::View;
 use crate::plumbing::wait::{Found, Wait};
 
@@ -48,9 +49,20 @@ pub(super) async fn until_labelled(member: &Member, report: &mut impl FnMut(&str
         Found::Done(view) => return Ok(view),
         Found::Pending(why) => why,
     };
-    let cause = outage::present(&set.cluster).await;
+    let cause = outage::present(&set.cluster).await.or(refusal_of_ledger(&set).await);
     let status = format!("`guardian status -n {} {}` says why", set.namespace, set.name());
     Err(format!("gave up {why}, and no pod was restarted: {}", cause.unwrap_or(status)).into())
+}
+
+/// Why a quota refuses the ledger, according to a dry run. The controller records nothing without it, not even a role.
+async fn refusal_of_ledger(set: &Set) -> Option<String> {
+    let name = guardian_ledger::name_for(set.name());
+    if set.view().await.ok()?.ledger.is_some() {
+        return None;
+    }
+    let empty = Object::from_json(json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}}));
+    let refusal = set.cluster.admit(&set.namespace, &empty).await.err()?.to_string();
+    refusal.contains("exceeded quota").then(|| format!("the controller {refusal}"))
 }
 
 /// What the controller still has to do.

@@ -34,6 +34,8 @@ pub(super) async fn exclude(set: &Set) -> Result<(), Failure> {
     let view = set.view().await?;
     if view.pods.values().any(|pod| leaving::returns_to(&view.set, pod)) {
         wait::follow(|_| (), async || begin(set).await).await?;
+        let restart = format!("kubectl rollout restart -n {} statefulset {}", set.namespace, set.name());
+        say!("Note: a restart of {} was pending, and is cancelled. If you need it, run `{restart}` afterwards.", set.name());
     }
     set.merge(&leaving::exclude(&set.reread().await?.object)).await.map(drop)
 }

@@ -149,3 +149,11 @@ fn a_merge_key_may_have_its_tag() {
     let read = values(b"base: &base {a: 1}\nown: {!!merge <<: *base, b: 2}\n").expect("is YAML");
     assert_eq!(read, [json!({"base": {"a": 1}, "own": {"a": 1, "b": 2}})]);
 }
+
+#[test]
+fn objects_are_found_in_an_array_and_in_a_list_within_a_list() {
+    for text in [r#"[{"kind": "A"}, {"kind": "B"}]"#, "kind: List\nitems:\n- kind: A\n- {kind: List, items: [{kind: B}]}\n"] {
+        assert_eq!(values(text.as_bytes()).expect("is YAML"), [json!({"kind": "A"}), json!({"kind": "B"})], "{text}");
+    }
+    assert_eq!(values(b"- {op: remove, path: /a}\n").expect("is YAML").len(), 1);
+}

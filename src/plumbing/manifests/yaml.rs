@@ -44,7 +44,9 @@ fn object(pairs: Vec<(Node, Node)>, is_damaged: bool) -> Result<Map<String, Valu
             members.extend(more);
             continue;
         }
-        let Content::Text(text, style) = key.content else { return Err(problem("a key must be a text")) };
+        let Content::Text(text, style) = key.content else {
+            return Err(problem("a key must be a text. If this is a template of Helm, render it first"));
+        };
         if is_damaged && text.contains(char::REPLACEMENT_CHARACTER) {
             return Err(problem(NOT_UTF_8));
         }

@@ -17,6 +17,12 @@ impl SetSummary {
         self.namespace.enabled && is_guarded && self.updated.is_some()
     }
 
+    /// A pause that no update has met yet.
+    pub(crate) fn note_about_pause(&self) -> Option<String> {
+        let is_paused = self.ledger()?.state.update.as_ref()?.paused && self.update().is_none();
+        is_paused.then(|| format!("updates are paused until `guardian update resume -n {} {}`", self.namespace.name, self.name()))
+    }
+
     pub(super) fn update(&self) -> Option<Operation> {
         let hold = self.hold_of(UPDATE);
         let episode = self.episode_of(UPDATE);
