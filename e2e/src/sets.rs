@@ -50,6 +50,18 @@ impl Namespace {
         .await
     }
 
+    /// Waits until the annotation with the health of a StatefulSet has these words, and returns that StatefulSet.
+    ///
+    /// # Errors
+    /// If that takes too long.
+    pub async fn until_health(&self, set: &str, words: &str) -> Outcome<StatefulSet> {
+        until(&self.api::<StatefulSet>(), set, &format!("its health says `{words}`"), |set| {
+            let health = set.metadata.annotations.as_ref().and_then(|all| all.get(names::HEALTH));
+            if health.is_some_and(|health| health.contains(words)) { Ok(()) } else { Err(format!("{health:?}")) }
+        })
+        .await
+    }
+
     /// Sends one eviction, as a drain does. `kubectl create --raw` does not retry a request whose body came from standard input, but a
     /// [`Client`](kube::Client) does, after ever longer pauses.
     ///

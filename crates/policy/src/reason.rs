@@ -254,8 +254,6 @@ impl WaitReason {
                 | Self::FailoverUnready
                 | Self::MembersNotCurrent
                 | Self::Exchange
-                | Self::VolumeGrowing
-                | Self::VolumeReplacement
         )
     }
 }

@@ -97,7 +97,6 @@ fn health(set: &SetSummary, problems: &[Problem]) -> String {
     let word = match problems.iter().map(|problem| problem.severity).min() {
         Some(Severity::Error) => "critical",
         Some(_) => "warning",
-        None if set.object.ready_replicas() == 0 => "down",
         None => "ok",
     };
     let mut names = Vec::from_iter(problems.iter().map(|problem| problem.kind.name()));

@@ -14,6 +14,7 @@ async fn a_second_apply_changes_nothing_and_kubectl_diff_is_empty() -> Outcome {
         ns.priority_class().await?;
         ns.kubectl.apply(&example("policy.yaml")).await?;
         ns.kubectl.apply(&example("statefulset.yaml")).await?;
+        ns.until_health("redis-sts", "ok").await?;
         let settled = ns.settled("redis-sts").await?;
 
         let again = ns.kubectl.apply(&example("statefulset.yaml")).await?;

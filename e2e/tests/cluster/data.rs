@@ -102,7 +102,10 @@ async fn other_data_is_reported_until_the_earlier_data_is_back_or_a_person_accep
         assert!(problems.contains("knows no backup"), "{problems}");
         ns.settled("postgres").await?;
         until_status(ns, "postgres", "the data is gone").await?;
+        ns.until_event("postgres", "Warning", "data-in-doubt").await?;
+        ns.until_health("postgres", r#""health":"critical""#).await?;
         crate::advice::follow_advice(ns, "postgres", "data accept").await?;
+        ns.until_health("postgres", r#""health":"ok""#).await?;
         until_status(ns, "postgres", "").await.map(drop)
     })
     .await

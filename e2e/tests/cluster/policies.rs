@@ -20,15 +20,15 @@ async fn a_bad_policy_is_denied_with_its_place_and_the_earlier_one_stays() -> Ou
             (
                 rejoin,
                 &*rejoin.replace("timeout", "timeuot"),
-                "policy.yaml:37:5: hooks.rejoin.timeuot: unknown key `timeuot`: did you mean `timeout`?",
+                "policy.yaml:38:5: hooks.rejoin.timeuot: unknown key `timeuot`: did you mean `timeout`?",
             ),
             (
                 rejoin,
                 &*rejoin.replace("follow", "folow"),
-                "policy.yaml:36:13: hooks.rejoin.script: the ConfigMap has no key `folow.sh`",
+                "policy.yaml:37:13: hooks.rejoin.script: the ConfigMap has no key `folow.sh`",
             ),
-            ("timeout: 30s", "timeout: soon", "policy.yaml:42:14: hooks.preStop.timeout: `soon` is not a duration"),
-            (rejoin, &*rejoin.replace("retries: 3", "retries: many"), "policy.yaml:38:14: hooks.rejoin.retries"),
+            ("timeout: 30s", "timeout: soon", "policy.yaml:43:14: hooks.preStop.timeout: `soon` is not a duration"),
+            (rejoin, &*rejoin.replace("retries: 3", "retries: many"), "policy.yaml:39:14: hooks.rejoin.retries"),
             ("kind: GuardianPolicy", "kind: GuardianPolice", "policy.yaml:2:7: kind: `GuardianPolice` is not supported"),
             ("    protect:", "    protect", "policy.yaml:"),
         ];

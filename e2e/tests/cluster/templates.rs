@@ -13,6 +13,7 @@ async fn a_replace_that_drops_our_fields_gets_them_back_without_a_restart() -> O
         let set = application("kept", 1);
         ns.kubectl.apply_objects(&[policy("kept", &pre_stop("true"), &[]), set.clone()]).await?;
         let pod = ns.ready("kept-0").await?;
+        ns.until_health("kept", "ok").await?;
         let before = ns.settled("kept").await?;
 
         let replaced = ns.kubectl.with_input(&["replace", "-f", "-"], &set.to_string()).await?.ok()?;

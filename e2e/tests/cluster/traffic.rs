@@ -33,7 +33,7 @@ async fn a_shed_pod_gets_nothing_new_and_the_last_one_is_never_shed() -> Outcome
         let last = guardian(&["shed", "-n", &ns.name, "web-0", "--for", "10m"]).await?;
         assert_eq!(last.code, Some(1), "{}", last.stdout);
         assert!(last.stderr.contains("the controller has not changed the pod's label"), "{}", last.stderr);
-        ns.until_event("web", "Warning", "no other pod is serving").await?;
+        ns.until_event("web", "Normal", "no other pod is serving").await?;
         sends_to(ns, &["web-0"]).await?;
         ns.kubectl.run(&["annotate", "pod", "web-0", &format!("{}-", names::SHED)]).await?.ok()?;
 
