@@ -202,7 +202,7 @@ impl Api {
         scene
     }
 
-    /// Allows a user or group to `create pods/exec` in a namespace. Nobody else may.
+    /// Allows a user or group to `create pods/exec` in a namespace. Apart from the controller, nobody else may.
     pub fn allow_exec(&self, subject: &str, namespace: &str) {
         self.lock().may_exec.insert((namespace.to_owned(), subject.to_owned()));
     }
@@ -214,10 +214,11 @@ impl Api {
         let is_exec = asked["verb"] == "create" && asked["resource"] == "pods" && asked["subresource"] == "exec";
         let subjects = spec["groups"].as_array().into_iter().flatten().chain([&spec["user"]]);
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+        let is_controller = guardian_objects::names::is_controller(&text(&spec["user"]));
         let inner = self.lock();
         let may = subjects.map(|subject| (text(&asked["namespace"]), text(subject))).any(|pair| inner.may_exec.contains(&pair));
         drop(inner);
-        review["status"] = json!({"allowed": is_exec && may});
+        review["status"] = json!({"allowed": is_exec && (may || is_controller)});
         review
     }
 

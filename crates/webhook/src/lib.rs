@@ -188,10 +188,24 @@ impl Webhook {
 
     /// Records an approval before the policy is stored. If it is not stored in the end, the approval does no harm.
     async fn approve(&self, call: &Call<'_>, verdict: Verdict, approval: &Approval) -> Verdict {
-        let Err(error) = self.store.record(approval, call.now, call.deadline).await else { return verdict };
+        let Err(error) = self.store.record(approval, call.now, call.deadline).await else {
+            return self.warn_of_missing_binding(call, verdict).await;
+        };
         let message = format!("the approval of policy {} could not be recorded, so it is not stored: {error}", approval.policy);
         let denied = Verdict::deny(Reason::NotRecorded, 503, message);
         Verdict { policy: verdict.policy, edits: verdict.edits, ..denied }
+    }
+
+    /// Without its RoleBinding, the controller cannot even create an Event that says so.
+    async fn warn_of_missing_binding(&self, call: &Call<'_>, mut verdict: Verdict) -> Verdict {
+        let namespace = &call.review.namespace;
+        if self.store.lacks_binding(namespace, call.deadline).await {
+            verdict.warnings.push(format!(
+                "no hook runs, and new pods may wait, until the controller has its RoleBinding in this namespace. Run \
+                 `guardian enable {namespace}`, or apply the RoleBinding of the manual"
+            ));
+        }
+        verdict
     }
 
     fn record(&self, review: &Review<'_>, verdict: &Verdict, now: Timestamp, started: Instant, is_late: bool) {

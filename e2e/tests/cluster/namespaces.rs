@@ -26,6 +26,20 @@ async fn a_namespace_that_is_not_enabled_is_untouched() -> Outcome {
     .await
 }
 
+#[tokio::test]
+async fn a_policy_in_a_namespace_without_the_role_binding_gets_a_warning() -> Outcome {
+    namespace::enabled("no-binding", async |ns| {
+        let with =
+            |command: &str| policy("app", &policy_text("app", &format!("hooks: {{rejoin: {{command: [{command}]}}}}")), &[]);
+        assert!(!ns.kubectl.apply_objects(&[with("first")]).await?.stderr.contains("RoleBinding"));
+        ns.kubectl.run(&["delete", "rolebinding", "guardian-controller"]).await?.ok()?;
+        let warned = ns.kubectl.apply_objects(&[with("second")]).await?.stderr;
+        assert!(warned.contains("RoleBinding") && warned.contains(&format!("`guardian enable {}`", ns.name)), "{warned}");
+        Ok(())
+    })
+    .await
+}
+
 /// The guardian is enabled and disabled, each followed by a change of the template.
 #[tokio::test]
 async fn enabling_and_disabling_act_at_the_next_change_of_the_template_and_never_before() -> Outcome {

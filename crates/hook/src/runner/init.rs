@@ -58,7 +58,7 @@ pub(super) fn init(folder: &RunnerFolder, env: &Environment, wait: &[u8], waits:
         signals::catch_signals();
     }
     if wait_ms > 0 && waits == Waits::First {
-        complain("init waits for what the controller knows");
+        complain("init waits for the guardian's controller. If this lasts, run `guardian check`");
     }
     let wait = |wait_ms| wait_to_start(folder, env, (&pod, &installed), wait_ms);
     let known = if waits == Waits::First { wait(wait_ms) } else { Some(StoredFacts::default()) };

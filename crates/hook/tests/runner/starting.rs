@@ -58,7 +58,10 @@ fn init_waits_until_it_is_told_and_each_run_of_its_container_anew() {
         tell(&pod, &life, cluster);
         let out = waiting.wait_with_output().unwrap();
         assert_eq!(said(&out), format!("VolumeLost new {cluster} redis-sts-0.redis"));
-        assert_eq!(String::from_utf8(out.stderr).unwrap(), "guardian-hook: init waits for what the controller knows\n");
+        assert_eq!(
+            String::from_utf8(out.stderr).unwrap(),
+            "guardian-hook: init waits for the guardian's controller. If this lasts, run `guardian check`\n"
+        );
     }
 }
 

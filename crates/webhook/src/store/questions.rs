@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures::future::try_join_all;
 use guardian_admission::{Author, ClusterFacts, Limits, Members, Question, Review, StoredObject, sync_lease};
@@ -21,7 +22,30 @@ use tokio::time::{Instant, timeout_at};
 use super::Store;
 use super::objects::{SlimPod, SlimSet, is_name, known};
 
+/// An API server needs a moment to notice a new RoleBinding.
+const BINDING_NOTICED: Duration = Duration::from_millis(500);
+
 impl Store {
+    /// Whether the API server says that the controller may not run hooks in a namespace. Without an answer, it is assumed that it may.
+    pub(crate) async fn lacks_binding(&self, namespace: &str, deadline: Instant) -> bool {
+        let user = format!("system:serviceaccount:{}:guardian-controller", self.installation);
+        let groups = vec!["system:serviceaccounts".to_owned(), format!("system:serviceaccounts:{}", self.installation)];
+        let question = may_exec(Author { user, groups, ..Author::default() }, namespace);
+        let api: Api<SubjectAccessReview> = Api::all(self.client.clone());
+        let is_denied = async || {
+            let answer = api.create(&PostParams::default(), &question).await;
+            answer.is_ok_and(|answer| answer.status.is_some_and(|status| !status.allowed))
+        };
+        let stays_denied = async {
+            if !is_denied().await {
+                return false;
+            }
+            tokio::time::sleep(BINDING_NOTICED).await;
+            is_denied().await
+        };
+        timeout_at(deadline, stays_denied).await.unwrap_or(false)
+    }
+
     /// Asks the API server a question that a review has raised, and returns `facts` with the answer; `None` if it does not help or
     /// is not there by `deadline`. For the questions on which a guarded update or a refusal depends, the facts say if the API server is overloaded.
     pub async fn ask(
