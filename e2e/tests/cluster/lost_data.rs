@@ -191,6 +191,7 @@ async fn neither_scaling_nor_a_deletion_loses_the_only_copy_until_a_person_allow
             assert!(said.contains("denied the request") && said.contains(why), "{request}: {said}");
         }
         assert_eq!(sql(ns, "select count(*) from orders").await?.trim(), "1000");
+        ns.expect_deletion("data-postgres-0").await;
         guardian(&["shutdown", "-n", &ns.name, "postgres", "--accept-data-loss"]).await?.ok()?;
         assert!(ns.kubectl.get("statefulset", "postgres").await?["metadata"]["annotations"][names::ALLOW_DELETION].is_null());
         Ok(())
