@@ -117,7 +117,7 @@ pub fn judge(review: &Review<'_>, facts: &ClusterFacts, settings: &Settings) -> 
 /// A question that [`judge`] will most likely raise. If it is answered first, the review is judged only once.
 #[must_use]
 pub fn foresee(review: &Review<'_>, facts: &ClusterFacts) -> Option<Question> {
-    let changes_set = review.kind == "apps/v1/StatefulSet" && review.verb == Verb::Update;
+    let changes_set = review.kind == "apps/v1/StatefulSet" && matches!(review.verb, Verb::Create | Verb::Update);
     let is_whole = review.subresource.as_deref().unwrap_or_default().is_empty();
     (changes_set && is_whole).then(|| rewrite::foresee(review, facts))?
 }

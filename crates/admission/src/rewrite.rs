@@ -28,18 +28,30 @@ pub(super) fn judge(review: &Review<'_>, facts: &ClusterFacts, settings: &Settin
     })
 }
 
-/// The question that the verdict about a changed template will most likely have.
+/// The question that the verdict about a new or changed template will most likely have.
 pub(super) fn foresee(review: &Review<'_>, facts: &ClusterFacts) -> Option<Question> {
-    let (set, old) = (review.set().ok()??, review.old_set().ok()?.filter(|old| !old.is_deleted())?);
-    let (template, old_template) = template_of(set).zip(template_of(old)).filter(|(new, old)| new != old)?;
+    let set = review.set().ok()??;
+    let old = review.old_set().ok()?;
+    let template = template_of(set)?;
+    let old_template = old.and_then(template_of);
+    if old.is_some_and(|old| old.is_deleted()) || old_template == Some(template) {
+        return None;
+    }
     // With another record, this is the second call for the same request, or the output of `guardian inject`.
-    if record::text(template).is_some_and(|record| Some(record) != record::text(old_template)) {
+    if record::text(template).is_some_and(|record| Some(record) != old_template.and_then(record::text)) {
         return None;
     }
     let (policy, _others) =
         facts.choose(&review.namespace, set.name(), &set.labels_as_written(), &set.annotations_as_written())?;
-    let needs_limits = policy.collect == Collect::Agent || items(template, "containers").any(plan::can_request_less);
-    Some(if needs_limits { Question::PoliciesAndLimits } else { Question::Policies })
+    let needs_limits = policy.collect == Collect::Agent
+        || gets_default_priority(policy, facts)
+        || items(template, "containers").any(plan::can_request_less);
+    match (old, needs_limits) {
+        (Some(_), true) => Some(Question::PoliciesAndLimits),
+        (Some(_), false) => Some(Question::Policies),
+        (None, true) => Some(Question::Limits),
+        (None, false) => None,
+    }
 }
 
 /// Its template, and its replicas if members have to leave first.
@@ -159,6 +171,12 @@ fn is_unreadable(policy: &str, review: &Review<'_>, facts: &ClusterFacts) -> boo
     facts.unreadable.get(review.namespace.as_ref()).is_some_and(|names| names.contains(policy))
 }
 
+/// A quota can forbid that class, so it needs the limits of the namespace.
+fn gets_default_priority(policy: &Policy, facts: &ClusterFacts) -> bool {
+    let exists = facts.priority_classes.as_ref().is_none_or(|known| known.contains(names::PRIORITY_CLASS));
+    exists && policy.protect.priority_class_name.as_deref() == Some(names::PRIORITY_CLASS)
+}
+
 /// What else has to be known to write what a policy asks for.
 fn question(
     policy: &Policy,
@@ -177,8 +195,7 @@ fn question(
     let is_known = |class: &&String| facts.priority_classes.as_ref().is_none_or(|known| known.contains(*class));
     let class = policy.protect.priority_class_name.as_ref();
     let is_written = matches!(reason, Reason::Injected | Reason::AlreadyInjected);
-    let may_get_default = is_written && class.filter(is_known).is_some_and(|class| class == names::PRIORITY_CLASS);
-    if may_get_default && !facts.limits.contains_key(review.namespace.as_ref()) {
+    if is_written && gets_default_priority(policy, facts) && !facts.limits.contains_key(review.namespace.as_ref()) {
         return Some(Question::Limits);
     }
     let class = class.filter(|class| !is_known(class) && *class != names::PRIORITY_CLASS);

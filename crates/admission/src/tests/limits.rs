@@ -27,7 +27,7 @@ fn a_changed_template_asks_for_its_policy_and_the_limits_at_once() {
 }
 
 #[test]
-fn the_question_of_a_changed_template_is_foreseen_and_other_requests_wait_for_no_read() {
+fn the_question_of_a_new_or_changed_template_is_foreseen_and_other_requests_wait_for_no_read() {
     let known = facts(Some(&policy("hooks: {init: {command: [check]}}")));
     let foreseen = |body: &str, known: &ClusterFacts| foresee(&Review::parse(body).unwrap(), known);
     for (resources, question) in
@@ -42,7 +42,8 @@ fn the_question_of_a_changed_template_is_foreseen_and_other_requests_wait_for_no
         let verdict = ask(&update(&changed), &known, "guardian:1");
         assert_eq!((foreseen(&update(&changed), &known), &verdict.question), (Some(question.clone()), &Some(question)));
         assert_eq!(foreseen(&update(&changed), &facts(None)), None, "no policy");
-        for body in [created, update(&stored), update(&patched(&changed, &verdict))] {
+        assert_eq!(foreseen(&created, &known), ask(&created, &known, "guardian:1").question);
+        for body in [update(&stored), update(&patched(&changed, &verdict))] {
             assert_eq!(foreseen(&body, &known), None, "{body}");
         }
     }

@@ -74,16 +74,22 @@ async fn bodies_made_to_break_a_parser_are_answered_and_the_next_review_is_serve
     }
 }
 
+/// No API server sends such values.
+#[tokio::test]
+async fn a_set_with_a_value_that_cannot_be_parsed_is_left_unchanged_with_a_warning() {
+    let mut served = served().await;
+    for more in [format!(r#""x":{}"#, nested("[", "]")), r#""x":"\ud800""#.to_owned(), r#""x":1e999"#.to_owned()] {
+        let (status, answer) = served.post("/mutate", beside(&more)).await;
+        assert!(status == 200 && patch(&answer).is_none() && answer.to_string().contains("cannot be read"), "{answer}");
+    }
+}
+
 /// Fields that are not read are left unchanged, whatever they contain: no patch operation mentions them.
 #[tokio::test]
 async fn what_is_odd_beside_the_template_is_copied_and_the_set_guarded() {
     let mut served = served().await;
-    for more in [
-        format!(r#""x":{}"#, nested("[", "]")),
-        r#""x":"\ud800""#.to_owned(),
-        r#""x":1,"x":2"#.to_owned(),
-        r#""x":1e999"#.to_owned(),
-    ] {
+    for more in [format!(r#""x":{}{}"#, "[".repeat(100), "]".repeat(100)), r#""x":1,"x":2"#.to_owned(), r#""x":1e300"#.to_owned()]
+    {
         let shown: String = more.chars().take(40).collect();
         let (status, answer) = served.post("/mutate", beside(&more)).await;
         let operations = patch(&answer).unwrap_or_default();
