@@ -2,9 +2,6 @@
 //!
 //! Each round runs the same reviews and load against all three, one after the other. Other work on the machine slows all three, so the
 //! ratios hold even where the figures themselves do not. Results go to standard output, progress to standard error.
-//!
-//! Of the CPU time beyond that of the echo, half is the core, and more than a third TLS, HTTP and system calls: these take twice as long as in the echo,
-//! probably because they find the processor's caches cold. mimalloc instead of glibc's allocator saves a tenth of the CPU time, but takes 16 MB more memory.
 
 mod bare;
 mod certificates;

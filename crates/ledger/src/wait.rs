@@ -23,7 +23,7 @@ impl ReportedWait {
     }
 }
 
-/// The same of the reason and the sentence of a hold.
+/// The part of the sentence `why` that tells two waits with this reason apart.
 pub(crate) fn subject<'t>(reason: &str, why: &'t str) -> &'t str {
     let changes = [
         WaitReason::PodPending,

@@ -43,7 +43,7 @@ use crate::server::{Answer, Handler, is_abandoned};
 
 /// The memory for the parsed objects of all [`LARGE`] reviews, in KiB. It suffices for the largest update.
 const LARGE_TREES_KIB: usize = (2 * guardian_admission::MAX_TREE) >> 10;
-/// The same for the other reviews, which never wait for a large one. It suffices for 400 usual updates.
+/// The memory for the parsed objects of all other reviews, in KiB. They never wait for a large one. It suffices for 400 usual updates.
 const SMALL_TREES_KIB: usize = 8 << 10;
 
 /// Reviews whose objects take more memory are judged one at a time, because that makes up to four copies of a template: 80 MiB. With
