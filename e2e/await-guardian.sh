@@ -2,7 +2,7 @@
 # await-guardian.sh [IMAGE.tar]: waits until the guardian in the cluster of KUBECONFIG is ready. With the file of the image, it first replaces
 # the pods of an earlier build.
 set -euo pipefail
-parts="guardian-certs guardian-webhook guardian-controller"
+parts="guardian-certs guardian-webhook guardian-controller guardian-scheduler"
 if [ $# -gt 0 ]; then                                # the tag is always `dev`, so only the file distinguishes builds
   build=$(sha256sum < "$1" | cut -c1-16)
   for part in $parts; do

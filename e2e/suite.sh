@@ -15,7 +15,7 @@ admission=$(modules admission approval chart guards namespaces offline policies 
 commands="($(modules cli pages run snapshots) or test(charts::a_))"
 metrics=$(modules agents clients metrics prometheus rules)
 # A new module of tests belongs to this suite.
-lifecycle="(binary(cluster) - $(modules advice argo backups charts connections damage data drills engines first_steps groups hardened in_place inspection leaving lost_data migrations own_policy point_in_time running_out stand_ins strategies task_pages volumes) - $admission - $commands - $metrics)"
+lifecycle="(binary(cluster) - $(modules advice argo backups charts connections damage data declared drills engines first_steps groups hardened in_place inspection leaving lost_data migrations own_policy point_in_time running_out stand_ins strategies task_pages volumes) - $admission - $commands - $metrics)"
 # The suite argo runs these tests with server-side apply. Only the test of the first commit, which is about drift, always runs with both kinds.
 argo_twins='test(/^argo::(protection|updates)::.*::client_side/)'
 volumes='test(/^volumes::/)'
@@ -24,6 +24,7 @@ lost_node='test(lost_primary::)'
 shared_folders=$(modules backups::folders)
 stored_backups=$(modules backups::released)
 backup_and_restore='test(backups::postgres::a_single_pod_outgrows_its_disk)'
+other_losses='test(/^declared::losses::(mysql|mariadb|mongodb)/)'
 kubelet='test(/^kubelet::/)'
 rotation='test(alone_certificates_are_rotated)'
 tight='test(/^tight::/)'
@@ -121,7 +122,7 @@ portable() {
   own_images=$(modules 'engines::(one_incident|etcd|kafka|mongodb|mysql|rabbitmq)' 'charts::.*_basic')
   e2e/monitoring/install.sh
   e2e/helm/install.sh
-  e2e/nextest.sh "binary(cluster) - $(modules argo backups connections damage hardened in_place leaving migrations own_policy persistence point_in_time running_out stand_ins strategies volumes without_shell) - $own_images - $snapshots"
+  e2e/nextest.sh "binary(cluster) - $(modules argo backups connections damage declared hardened in_place leaving migrations own_policy persistence point_in_time running_out stand_ins strategies volumes without_shell) - $own_images - $snapshots"
   one_at_a_time "binary(alone) - $upgrades - test(alone_client_certificates) - test(alone_node) - $leaving_alone - $volumes - $tight - $notifications - $managed"
 }
 
@@ -150,6 +151,8 @@ case ${1:-} in
   point-in-time) e2e/cluster/databases.sh postgres && e2e/restic/install.sh && e2e/nextest.sh "$(modules point_in_time)" --test-threads 2 ;;
   migrations) e2e/cluster/databases.sh postgres postgres-basic galera && e2e/nextest.sh "$(modules migrations)" --test-threads 2 ;;
   damage) e2e/cluster/databases.sh postgres galera mysql mongodb && e2e/restic/install.sh && e2e/nextest.sh "$(modules damage)" ;;
+  declared) e2e/cluster/databases.sh postgres postgres-basic && e2e/restic/install.sh && e2e/nextest.sh "$(modules declared) - $other_losses" ;;
+  other-losses) e2e/cluster/databases.sh galera mysql mongodb && e2e/restic/install.sh && e2e/nextest.sh "$other_losses" ;;
   hardened) e2e/cluster/databases.sh postgres && e2e/hardened/install.sh && e2e/restic/install.sh && e2e/nextest.sh "$(modules hardened)" ;;
   volumes) e2e/cluster/databases.sh postgres && e2e/nextest.sh "$(modules volumes)" && one_at_a_time "binary(alone) and $volumes" ;;
   lost-node) e2e/cluster/databases.sh postgres && one_at_a_time "$lost_node" ;;

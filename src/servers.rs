@@ -4,6 +4,7 @@ pub(crate) mod certs;
 mod client;
 pub(crate) mod controller;
 pub(crate) mod notify;
+pub(crate) mod scheduler;
 pub(crate) mod webhook;
 
 use std::future::Future;

@@ -118,11 +118,12 @@ mod tests {
     use super::*;
 
     /// Other modules of the cluster tests run the commands of these pages.
-    const WITH_OWN_TESTS: [&str; 10] = [
+    const WITH_OWN_TESTS: [&str; 11] = [
         "getting-started",
         "charts",
         "databases",
         "drill",
+        "kubectl",
         "leaving",
         "migrate",
         "notifications",

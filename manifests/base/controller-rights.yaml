@@ -41,7 +41,7 @@ subjects:
   name: guardian-controller
   namespace: stateful-guardian
 ---
-# Bound in each enabled namespace, never for the whole cluster.
+# It is bound in each enabled namespace. Only components/all-namespaces binds it for the whole cluster.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -15,6 +15,9 @@ resources:
 - controller-rights.yaml
 - ledgers.yaml
 - updates.yaml
+- requests.yaml
+- scheduler.yaml
+- backup-rights.yaml
 transformers:
 # kustomize takes this kind for one that belongs to a namespace, unless it is very new. What may be missing is added before it is removed.
 - |-

@@ -29,6 +29,25 @@ certs:
   resources:
     requests: {cpu: 5m, memory: 16Mi}
     limits: {memory: 64Mi}
+# Keeps the CronJobs of the backups that policies declare.
+scheduler:
+  resources:
+    requests: {cpu: 5m, memory: 16Mi}
+    limits: {memory: 256Mi}
+
+# Gives the controller its permissions in each namespace with the label stateful-guardian.io/enabled=true, so that none needs a RoleBinding.
+# Whoever may label a namespace can then enable it, and the controller may read the logs of all pods.
+allNamespaces: false
+
+# The repositories that policies may name for their backups. docs/repositories.md has the keys of a definition. The chart creates all
+# that this page shows, except for the namespaces named here and for the Secret, which has the repository's name.
+repositories: {}
+#   restic:
+#     namespace: backups
+#     serviceAccountAnnotations: {}     # for a cloud identity
+#     definition: {source: production, namespaces: [shop]}
+# A proof starts a copy of a database in the namespace NAMESPACE-proofs. Give it the level of Pod Security that your databases have.
+proofNamespaceLabels: {pod-security.kubernetes.io/enforce: baseline}
 
 # Lets cert-manager issue the webhook's certificate instead.
 certManager:

@@ -337,7 +337,7 @@ spec:
         runbook: docs/runbook.md#guardianepisodeopen
         runbook_url: '{{ with "" }}{{ . }}#guardianepisodeopen{{ end }}'
     - alert: GuardianSetWaitsForPerson
-      expr: sum by (namespace, set, reason) (guardian_held{reason=~"UnknownHistory|BootstrapFailed|HookFailed|BreakerOpen|NotFenced|NoFailover|RoleContested|SeparateDatabases|EmptyPrimary|RoleOutdated|RoleMissing|TwoBudgets|ClusterRestart|UpdateStopped|NoSuchContainer|NoSuchRole|Forbidden|PolicyInvalid|VolumeCannotGrow|Exchange"}) > 0
+      expr: sum by (namespace, set, reason) (guardian_held{reason=~"UnknownHistory|BootstrapFailed|HookFailed|BreakerOpen|NotFenced|NoFailover|RoleContested|SeparateDatabases|EmptyPrimary|RoleOutdated|RoleMissing|TwoBudgets|ClusterRestart|UpdateStopped|NoSuchContainer|NoSuchRole|Forbidden|PolicyInvalid|VolumeCannotGrow|EmptyDatabase|BackupsBlocked|ReplacingData"}) > 0
       for: 5m
       labels:
         severity: critical

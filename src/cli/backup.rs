@@ -15,12 +15,13 @@ use guardian_ledger::backup_steps::{self, BACKUP, BASE, LOG};
 
 use crate::cli::flags::backup::{ClusterName, ProofFlags, RateLimit, StepFlags};
 use crate::cli::flags::target::Target;
-use crate::ops::backup::postgres::{direct, store};
+use crate::ops::backup::postgres::{direct, server, store};
 use crate::ops::backup::step::Settings;
-use crate::ops::backup::{self, create, restic};
+use crate::ops::backup::{self, create, prove, restic};
 use crate::plumbing::connection::{Connection, runtime};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::printable;
+use crate::plumbing::runner::Runner;
 use crate::plumbing::set::Set;
 use crate::plumbing::{isolation, new_claims};
 
@@ -91,6 +92,9 @@ pub(super) enum Command {
         target: Target,
         #[command(flatten)]
         proof: ProofFlags,
+        /// Skip the backup of a database that has no rows yet, for the first proof that the scheduler starts
+        #[arg(long, hide = true)]
+        unless_empty: bool,
         #[command(flatten)]
         step: StepFlags,
     },
@@ -98,6 +102,12 @@ pub(super) enum Command {
     Transactions(transactions::Args),
     /// Stop expecting backups and proofs, after you have deleted their CronJobs, and reset `wal_keep_size`. No backup is deleted
     Unschedule(Target),
+    /// Create the repository unless it exists, for the Job that an administrator starts
+    #[command(hide = true)]
+    Init,
+    /// Reset `wal_keep_size`, after point-in-time recovery has left a policy
+    #[command(hide = true)]
+    ReleaseLog(Target),
     /// Copy this program to a file, from which the container with restic runs it
     #[command(hide = true)]
     Install {
@@ -160,9 +170,20 @@ pub(super) fn run(command: &Command, connection: &Connection) -> Result<(), Fail
             let settings = rate_limit.of(step);
             unless_shut_down(&set, &settings, BASE, store::base(&set, &settings, schedule)).await
         }),
-        Command::Prove { target, proof, step } => {
-            target.open(connection, async |set| proof.proof().run(&set, &step.settings(), print).await)
+        Command::Prove { target, proof, unless_empty, step } => target.open(connection, async |set| {
+            // The proof records why the repository cannot be read.
+            if *unless_empty && prove::is_newest_backup_empty(&set).await.unwrap_or_default() {
+                print("the database has no rows yet, so its first proof is the scheduled one");
+                return Ok(());
+            }
+            proof.proof().run(&set, &step.settings(), print).await
+        }),
+        Command::Init => {
+            let is_new = runtime()?.block_on(restic::Restic::default().init())?;
+            print(if is_new { "The repository is created." } else { "The repository exists already." });
+            Ok(())
         }
+        Command::ReleaseLog(target) => target.open(connection, async |set| server::release_log(&Runner::of(set).await?).await),
         Command::List(args) => list::run(args, connection),
         Command::Transactions(args) => transactions::run(args, connection),
         Command::Unschedule(target) => target.open(connection, async |set| {

@@ -15,7 +15,8 @@ use super::flags::schedule::ScheduleFlags;
 use super::flags::target::Target;
 use super::output::confirm::confirm;
 use super::output::{checks, print_manifests, stdout};
-use crate::ops::guard::{self, Backups, Dialog, Member, Options, Outcome, Plan};
+use crate::ops::backup::definition;
+use crate::ops::guard::{self, Additions, Backups, Dialog, Member, Options, Outcome, Plan};
 use crate::plumbing::connection::Connection;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::leaving::Accepted;
@@ -78,6 +79,8 @@ pub(super) struct Args {
 #[command(next_help_heading = "Backups", mut_arg("network_policies", |flag| flag.requires("backup_secret")))]
 struct BackupFlags {
     /// Also schedule daily backups with this Secret of restic's variables, and run the first backup and its proof
+    ///
+    /// If the Secret's repository has a definition, the policy gets the key `backup`, and the definition replaces the other flags here.
     #[arg(long, value_name = "NAMESPACE/NAME", value_parser = job::secret)]
     backup_secret: Option<Secret>,
     /// Prove backups even if the copy can reach the original, as in a cluster that does not enforce NetworkPolicies
@@ -90,6 +93,15 @@ struct BackupFlags {
 }
 
 impl BackupFlags {
+    /// Whether the policy declares the backups, which it does if the Secret is that of a repository with a definition.
+    async fn declare(&self, plan: &mut Plan, additions: Additions<'_>) -> Result<bool, Failure> {
+        let Some((namespace, name)) = &self.backup_secret else { return Ok(false) };
+        match definition::find(&plan.named.cluster, namespace, name).await? {
+            Some(repository) => plan.declare_backups(&repository, additions).await,
+            None => Ok(false),
+        }
+    }
+
     fn daily(&self) -> Option<ScheduleFlags> {
         Some(ScheduleFlags::daily(self.backup_secret.clone()?, self.pod.clone(), self.network.clone(), self.skip_isolation_test))
     }
@@ -101,8 +113,10 @@ fn volume_size(text: &str) -> Result<u64, &'static str> {
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
     args.target.open(connection, async |set| {
-        let mut plan = Plan::new(set, args.grow_to, &args.shell).await?;
-        if let Some(daily) = args.backups.daily() {
+        let additions = Additions { grow_to: args.grow_to, shell: &args.shell, backup: None };
+        let mut plan = Plan::new(set, additions).await?;
+        let is_declared = args.backups.declare(&mut plan, additions).await?;
+        if let Some(daily) = args.backups.daily().filter(|_| !is_declared) {
             plan.add_backups(async |source| daily.schedule(source).await).await?;
         }
         if args.output.is_some() {

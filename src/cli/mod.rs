@@ -33,6 +33,7 @@ mod replace;
 mod restore;
 mod run;
 mod scan;
+mod scheduler;
 mod shed;
 mod shutdown;
 mod simulate;
@@ -112,6 +113,8 @@ enum Command {
     Controller(controller::Args),
     #[command(hide = true)]
     Certs(certs::Args),
+    #[command(hide = true)]
+    Scheduler(scheduler::Args),
     Completion(completion::Args),
     /// Not a command: it names the ways out, where clap would suggest `install` or `inject`
     #[command(hide = true, alias = "eject")]
@@ -133,6 +136,7 @@ impl Command {
                 | Self::Webhook(_)
                 | Self::Controller(_)
                 | Self::Certs(_)
+                | Self::Scheduler(_)
         )
     }
 }
@@ -236,6 +240,7 @@ impl Cli {
             Command::Webhook(args) => finish(webhook::run(&args, connection)),
             Command::Controller(args) => finish(controller::run(&args, connection)),
             Command::Certs(args) => finish(certs::run(&args, connection)),
+            Command::Scheduler(args) => finish(scheduler::run(&args, connection)),
             Command::Completion(args) => finish_printing(completion::run(&args).map_err(Failure::from)),
         }
     }

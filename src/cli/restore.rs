@@ -1,6 +1,7 @@
 //! `guardian restore`, with a subcommand for each kind of source.
 
 mod dump;
+mod job;
 mod snapshot;
 mod time;
 
@@ -19,6 +20,8 @@ pub(super) enum Source {
     Dump(dump::Args),
     Time(time::Args),
     Snapshot(snapshot::Args),
+    #[command(hide = true)]
+    Job(job::Args),
 }
 
 impl Source {
@@ -26,6 +29,7 @@ impl Source {
         match self {
             Self::Dump(args) => args.run(connection),
             Self::Time(args) => args.run(connection),
+            Self::Job(args) => args.run(connection),
             Self::Snapshot(args) => args.run(connection),
         }
     }

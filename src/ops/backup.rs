@@ -5,6 +5,8 @@
 //! | module | what |
 //! |---|---|
 //! | `schedule`, `scheduled`, `remote` | the manifests of the CronJobs, their deletion, and a single command as a Job |
+//! | `definition` | how an administrator has set a repository up |
+//! | `empty_database`, `risks` | the restore of a database that waits without data, and what could keep a backup from bringing it back |
 //! | `step` | the time limit of a backup or proof, and the record of its result |
 //! | `create`, `attempt`, `dump`, `no_dump` | one backup, one attempt at it, the run of its task, and why that has failed |
 //! | `source`, `soundness` | the check of a pod before a dump, and of a dump before a load |
@@ -21,7 +23,9 @@ mod attempt;
 pub(crate) mod beside;
 pub(crate) mod create;
 pub(crate) mod damage;
+pub(crate) mod definition;
 mod dump;
+pub(crate) mod empty_database;
 mod input;
 mod load;
 mod maintain;
@@ -32,6 +36,7 @@ pub(crate) mod prove;
 pub(crate) mod remote;
 pub(crate) mod restic;
 pub(crate) mod restore;
+mod risks;
 pub(crate) mod schedule;
 pub(crate) mod scheduled;
 mod site;
@@ -61,6 +66,11 @@ pub(crate) async fn accept(set: &Set) -> Result<Option<String>, Failure> {
     let (who, present) = (set.cluster.whoami().await, fingerprint(set).await?);
     let accept = |ledger: &mut Ledger| {
         ledger.state.refuse_running_load()?;
+        if let Some(restore) = ledger.state.open_exchange().filter(|_| ledger.state.content.empty.is_some()) {
+            return Err(
+                format!("nothing was accepted, because {}: {}", restore.progress(), restore.advice(&set.namespace)).into()
+            );
+        }
         let doubt = ledger.state.accept_data(present.clone());
         if let Some(doubt) = &doubt {
             let message = format!("{who} accepts the data, which was in doubt because {doubt}");
@@ -75,6 +85,9 @@ pub(crate) async fn accept(set: &Set) -> Result<Option<String>, Failure> {
 
 /// Stops expecting backups and proofs. What is known about the data stays.
 pub(crate) async fn unschedule(set: &Set) -> Result<(), Failure> {
+    if set.ledger().await?.state.declared.is_some() {
+        return Err("its policy declares the backups: remove the key `backup` there".into());
+    }
     let announcements = schedule::announcements(set).await?;
     if !announcements.is_empty() {
         let delete = format!("kubectl delete configmap -n {} {}", set.namespace, announcements.join(" "));

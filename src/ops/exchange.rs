@@ -284,6 +284,10 @@ impl Driver {
     async fn confirm(&self, filling: &impl Filling) -> Result<(), Failure> {
         let side = self.exchange.side(self.exchange.target);
         self.wake_sets().await?;
+        // The pods of an empty database wait for the next attempt.
+        if self.exchange.target == SideName::Old && self.ledger_of(side.primary()).await?.content.empty.is_some() {
+            return Ok(());
+        }
         let primary = Wait::within(OPENING).poll(
             |why| say!("Waiting for the primary: {why}"),
             async || {

@@ -15,9 +15,12 @@ use std::io;
 
 pub(crate) use backups::Backups;
 use crashed::Crashed;
+use guardian_advice::draft;
+use guardian_backup::definition::Definition;
 use guardian_objects::quantity::counted;
 pub(crate) use manifests::{binding_manifest, namespace_manifest};
 pub(crate) use member::Member;
+pub(crate) use policies::Additions;
 pub(crate) use policies::largest_volume;
 pub(crate) use progress::is_needed;
 
@@ -67,15 +70,26 @@ pub(crate) trait Dialog {
 
 impl Plan {
     /// Plans for the database to which this StatefulSet belongs. It changes nothing.
-    /// With `grow_to`, the volumes may grow up to that many bytes. Pods that lack a program get BusyBox from the image `shell`.
-    pub(crate) async fn new(named: Set, grow_to: Option<u64>, shell: &str) -> Result<Self, Failure> {
+    pub(crate) async fn new(named: Set, additions: Additions<'_>) -> Result<Self, Failure> {
         namespace::require_allowed(&named.namespace, &named.cluster.installation)?;
-        let members = policies::members(&named, grow_to, shell).await?;
+        let members = policies::members(&named, additions).await?;
         let is_enabled = namespace::is_enabled(&named.cluster, &named.namespace).await.unwrap_or_default();
         Ok(Self { named, members, backups: None, is_enabled })
     }
 
-    /// Also plans backups. `schedule_for` gets the StatefulSet of which they are made.
+    /// Writes the key `backup` into the new policy. Returns `false` if the database has manifests of `backup schedule`, which it keeps.
+    pub(crate) async fn declare_backups(&mut self, repository: &Definition, additions: Additions<'_>) -> Result<bool, Failure> {
+        let source = Backups::source(&self.named, &self.members)?;
+        if !backups::needs_key(source, repository).await? {
+            return Ok(source.policy.backup.is_some());
+        }
+        let key = draft::backup_key(&repository.full_name());
+        let set = source.set.name().to_owned();
+        self.members = policies::members(&self.named, Additions { backup: Some((&set, &key)), ..additions }).await?;
+        Ok(true)
+    }
+
+    /// Also plans the manifests of backups. `schedule_for` gets the StatefulSet of which they are made.
     pub(crate) async fn add_backups(
         &mut self,
         schedule_for: impl AsyncFnOnce(&Set) -> Result<Schedule, Failure>,

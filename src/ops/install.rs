@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use crate::plumbing::failure::Failure;
 
 /// The `resources` of `manifests/base/kustomization.yaml`, in their order.
-const FILES: [&str; 8] = [
+const FILES: [&str; 11] = [
     include_str!("../../manifests/base/namespace.yaml"),
     include_str!("../../manifests/base/certs.yaml"),
     include_str!("../../manifests/base/webhook.yaml"),
@@ -16,6 +16,9 @@ const FILES: [&str; 8] = [
     include_str!("../../manifests/base/controller-rights.yaml"),
     include_str!("../../manifests/base/ledgers.yaml"),
     include_str!("../../manifests/base/updates.yaml"),
+    include_str!("../../manifests/base/requests.yaml"),
+    include_str!("../../manifests/base/scheduler.yaml"),
+    include_str!("../../manifests/base/backup-rights.yaml"),
 ];
 const NETWORK_POLICIES: &str = include_str!("../../manifests/components/network-policies/network-policies.yaml");
 /// The namespace and the image in these files.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use guardian_objects::{names, priority};
 use k8s_openapi::api::core::v1::Namespace;
-use k8s_openapi::api::rbac::v1::{RoleBinding, RoleRef, Subject};
+use k8s_openapi::api::rbac::v1::{ClusterRoleBinding, RoleBinding, RoleRef, Subject};
 use k8s_openapi::api::scheduling::v1::PriorityClass;
 use kube::Api;
 use kube::api::{ObjectMeta, Patch, PatchParams, PostParams};
@@ -15,6 +15,8 @@ use crate::plumbing::failure::Failure;
 
 /// ClusterRole with the controller's permissions in an enabled namespace; part of the installation.
 const ROLE: &str = "guardian-namespace";
+/// The ClusterRoleBinding that binds it for all namespaces, if the installation has one.
+const FOR_ALL: &str = "guardian-all-namespaces";
 /// Name of the RoleBinding, and of the controller's ServiceAccount in the installation.
 pub(crate) const CONTROLLER: &str = "guardian-controller";
 
@@ -42,8 +44,12 @@ pub(crate) fn controller_binding(installation: &str) -> RoleBinding {
 
 /// Whether a RoleBinding gives the controller of this installation its permissions.
 pub(crate) fn is_for(binding: &RoleBinding, installation: &str) -> bool {
+    binds_controller(&binding.role_ref, binding.subjects.as_deref(), installation)
+}
+
+fn binds_controller(role: &RoleRef, subjects: Option<&[Subject]>, installation: &str) -> bool {
     let is_ours = |subject: &Subject| subject.name == CONTROLLER && subject.namespace.as_deref() == Some(installation);
-    binding.role_ref.name == ROLE && binding.subjects.iter().flatten().any(is_ours)
+    role.name == ROLE && subjects.unwrap_or_default().iter().any(is_ours)
 }
 
 /// Refuses the namespaces that cannot be enabled.
@@ -87,10 +93,18 @@ pub(crate) async fn ensure_enabled(cluster: &Cluster, namespace: &str) -> Result
     }
 }
 
-/// Whether a namespace has the label and the RoleBinding.
+/// Whether the installation gives the controller its permissions in all enabled namespaces. A tenant may not be allowed to find out.
+pub(crate) async fn is_label_enough(cluster: &Cluster) -> bool {
+    let bindings = Api::<ClusterRoleBinding>::all(cluster.client.clone());
+    let binding = call(format!("read the ClusterRoleBinding {FOR_ALL}"), bindings.get(FOR_ALL)).await;
+    binding.is_ok_and(|binding| binds_controller(&binding.role_ref, binding.subjects.as_deref(), &cluster.installation))
+}
+
+/// Whether a namespace has the label, and the controller has its permissions there.
 pub(crate) async fn is_enabled(cluster: &Cluster, namespace: &str) -> Result<bool, Failure> {
     let binding: Option<RoleBinding> = cluster.find(namespace, CONTROLLER).await?;
-    Ok(cluster.namespace(namespace).await?.enabled && binding.is_some_and(|binding| is_for(&binding, &cluster.installation)))
+    let is_bound = binding.is_some_and(|binding| is_for(&binding, &cluster.installation)) || is_label_enough(cluster).await;
+    Ok(cluster.namespace(namespace).await?.enabled && is_bound)
 }
 
 /// An existing class stays as it is, so an administrator can choose another value.

@@ -3,6 +3,10 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use guardian_backup::rights::Original;
+use guardian_backup::rights::ProofCopy;
+use guardian_backup::rights::Rights;
+use guardian_objects::Object;
 use serde_json::{Value, json};
 
 const NAMESPACE: &str = "stateful-guardian";
@@ -289,5 +293,35 @@ fn install_refuses_a_digest_that_no_node_can_pull() {
         let refused = install(&digest);
         assert_eq!((refused.code, refused.stdout.as_str()), (Some(2), ""), "{digest}");
         assert!(refused.stderr.contains("64 hexadecimal digits"), "{}", refused.stderr);
+    }
+}
+
+/// The Jobs of declared backups get no Roles of their own, so the ClusterRoles have to allow all that these would.
+#[test]
+fn the_roles_for_declared_backups_allow_what_each_job_needs() {
+    let original = Original { namespace: "shop", set: "db", installation: NAMESPACE };
+    let copy = ProofCopy { namespace: "shop-proofs", set: "db", owner: "guardian-proof", secrets: &["db"] };
+    let of_proof = Rights::of_proof(original, copy).with_replay(copy.namespace, "db-replay");
+    let base = base();
+    for rights in [of_proof, Rights::of_replacement(original), Rights::of_recovery(original, None, None)] {
+        for role in rights.roles("backups", "job", "restic").iter().map(Object::as_json) {
+            let name = match role["metadata"]["namespace"].as_str() {
+                Some("shop") => "guardian-backups",
+                Some("shop-proofs") => "guardian-proofs",
+                _ => "guardian-repository",
+            };
+            let granted = list(&named(&base, "ClusterRole", &json!(name))["rules"]);
+            for (rule, verb) in
+                list(&role["rules"]).iter().flat_map(|rule| list(&rule["verbs"]).iter().map(move |verb| (rule, verb)))
+            {
+                let has = |own: &Value| {
+                    own["apiGroups"] == rule["apiGroups"] && list(&own["resources"]).contains(&rule["resources"][0])
+                };
+                assert!(
+                    granted.iter().any(|own| has(own) && list(&own["verbs"]).contains(verb)),
+                    "{name} lacks {verb} of {rule}"
+                );
+            }
+        }
     }
 }

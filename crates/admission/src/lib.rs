@@ -23,7 +23,7 @@
 //! | `data_change`, `allowance` | a version, a data folder or a setting that the data cannot follow, and the annotation that allows it once |
 //! | `durability` | a Redis under a full policy that would lose replicated writes in a crash |
 //! | `blocked_start` | an image in which the `init` of a full policy cannot run |
-//! | `successor` | a new StatefulSet that would start empty beside the data of its predecessor |
+//! | `successor`, `named_policy` | a new StatefulSet that would start empty beside the data of its predecessor, or before its policy |
 //! | `protection` | deletions of a protected namespace, and of its PVCs |
 //! | `recreation` | an update that would stop all pods at once |
 //! | `volumes`, `fixed_fields` | the size of a new PVC, and warnings about changes that Kubernetes refuses |
@@ -52,6 +52,7 @@ pub mod layout;
 mod lazy_object;
 mod limits;
 mod managers;
+mod named_policy;
 mod pin;
 mod plan;
 mod protection;
@@ -140,9 +141,8 @@ pub fn validate(review: &Review<'_>, facts: &ClusterFacts, now: Timestamp) -> Ve
             let verdict = durability::or_denied(review, facts, guard::judge(review, facts, now));
             delay::warn_of_delay(review, facts, now, verdict)
         }
-        ("apps/v1/StatefulSet", "", Verb::Create) if of_a_set => {
-            durability::or_denied(review, facts, successor::judge(review, facts))
-        }
+        ("apps/v1/StatefulSet", "", Verb::Create) if of_a_set => named_policy::denial(review, facts)
+            .unwrap_or_else(|| durability::or_denied(review, facts, successor::judge(review, facts))),
         // Requests in older API versions arrive converted.
         ("policy/v1/Eviction", "eviction", Verb::Create) if of_a_pod => delay::evict(review, facts, now),
         ("v1/Pod", "", Verb::Delete) if of_a_pod => delay::delete_pod(review, facts, now),

@@ -216,7 +216,9 @@ struct Guard<'s> {
 fn guard<'s>(review: &Review<'_>, set: &StatefulSet, facts: &'s ClusterFacts) -> Guard<'s> {
     let (labels, annotations) = (set.labels_as_written(), set.annotations_as_written());
     let namespace = review.namespace.as_ref();
-    let approve = |name: &str| format!("run `guardian policy approve -n {namespace} {name}`");
+    let approve = |name: &str| {
+        format!("run `guardian policy approve -n {namespace} {name}`, or give its ConfigMap the annotation {}", names::APPROVE)
+    };
     let Some((policy, others)) = facts.choose(namespace, set.name(), &labels, &annotations) else {
         let waiting = facts.choose_waiting(namespace, set.name(), &labels, &annotations);
         let named = annotations.value_of(names::POLICY).filter(|_| !is_out(&annotations));

@@ -212,6 +212,8 @@ pub enum Reason {
     CrashLosesWrites,
     /// A new StatefulSet would start empty in the place of its predecessor, or that would be deleted while its successor is empty.
     EmptySuccessor,
+    /// A new StatefulSet names a policy that is not in force.
+    PolicyNotInForce,
     /// The update strategy `Recreate` would stop all pods at once, although the policy updates them one at a time.
     StopsAllPods,
     /// The new image lacks programs without which the `init` of a full policy keeps each pod from starting.

@@ -45,6 +45,14 @@ pub struct Wishes<'a> {
     pub is_one_of_several: bool,
     /// The key `rules`, from [`growth_rules`]. A policy with all its scripts does not get it.
     pub rules: Option<&'a str>,
+    /// The key `backup`, from [`backup_key`]. Only a policy with `from` gets it.
+    pub backup: Option<&'a str>,
+}
+
+/// The key `backup` for daily backups in the repository `NAMESPACE/NAME`.
+#[must_use]
+pub fn backup_key(repository: &str) -> String {
+    format!("backup:\n  repository: {repository}\n")
 }
 
 /// A policy for one StatefulSet.
@@ -92,7 +100,7 @@ pub fn write(objects: &Objects<'_>, wishes: Wishes<'_>) -> Result<Draft, String>
         return Ok(Draft { engine: Some(engine), manifest, text: None, warning: None });
     }
     let mut short = Short::of(engine, objects, wishes.shell)?;
-    short.text.extend(wishes.rules);
+    short.text.extend(wishes.rules.into_iter().chain(wishes.backup));
     let warning = (!short.errors.is_empty()).then(|| {
         let set = objects.set.name();
         format!("{} does not work with StatefulSet {set} as it is; the comments in the policy say what to change", engine.name)

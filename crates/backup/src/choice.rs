@@ -66,7 +66,7 @@ fn named<'b>(backups: &'b [Backup], Wanted { id, advised, .. }: &Wanted<'_>) -> 
     if present.is_empty() { backups.iter().filter(had_it).collect() } else { present }
 }
 
-fn latest<'b>(backups: &'b [Backup], wanted: &Wanted<'_>) -> Result<&'b Backup, &'static str> {
+pub(super) fn latest<'b>(backups: &'b [Backup], wanted: &Wanted<'_>) -> Result<&'b Backup, &'static str> {
     if backups.iter().rfind(|backup| !backup.is_of_replaced_data).is_some_and(|backup| backup.is_damaged) {
         return Err("the newest backup is damaged");
     }
@@ -77,7 +77,7 @@ fn latest<'b>(backups: &'b [Backup], wanted: &Wanted<'_>) -> Result<&'b Backup, 
     // Nobody has compared a backup of an earlier release with the others.
     let lacks_data =
         || latest.description.is_none() && loss::find(backups, &latest.data.installation, None, SHRINK_LIMIT).is_some();
-    if recent.iter().any(|earlier| !have_same_origin(&latest.data, &earlier.data)) {
+    if !descends_from(latest, &recent) {
         Err("the recent backups are of several installations, or of different data")
     } else if recent.iter().any(|earlier| loss::has_shrunk(&earlier.data, &latest.data, SHRINK_LIMIT)) {
         Err("the newest backup is much smaller than a recent one")
@@ -92,12 +92,29 @@ fn latest<'b>(backups: &'b [Backup], wanted: &Wanted<'_>) -> Result<&'b Backup, 
     }
 }
 
+/// Whether the data of a backup is that of the earlier ones, newest first, or was restored from them. The backups of an empty database
+/// between a loss and its restore do not count.
+fn descends_from<'b>(mut heir: &'b Backup, earlier: &[&'b Backup]) -> bool {
+    for backup in earlier {
+        let is_between = heir.restored_from.is_some() && backup.is_doubted();
+        if have_same_origin(&heir.data, &backup.data) || is_between {
+            continue;
+        }
+        if heir.restored_from.as_ref() != Some(&backup.data.installation) {
+            return false;
+        }
+        heir = backup;
+    }
+    true
+}
+
 fn have_same_origin(one: &Fingerprint, other: &Fingerprint) -> bool {
     one.installation == other.installation && one.difference(other).is_none()
 }
 
 /// The newest backups of each origin, so that many backups of an empty database cannot hide the last good one.
-fn offer(backups: &[Backup]) -> String {
+#[must_use]
+pub fn offer(backups: &[Backup]) -> String {
     let mut groups: Vec<Vec<&Backup>> = Vec::new();
     for backup in backups.iter().rev() {
         let is_alike = |other: &&Backup| have_same_origin(&other.data, &backup.data) && other.is_doubted() == backup.is_doubted();
@@ -149,6 +166,8 @@ mod tests {
             ("1 a 900; 2 a 100 suspect; 20 a 100 suspect proven", "a20"),
             ("1 a 100; 2 z 5 replaced", "a1"),
             ("1 z 100 volumes=x", "z1"),
+            ("1 a 100; 2 b 100 from=a; 3 b 100 from=a; 4 c 100 from=b", "c4"),
+            ("1 a 100 identity=1; 2 b 5 suspect identity=2; 3 b 100 identity=3 from=a", "b3"),
         ] {
             assert_eq!(chosen(backups, LATEST, false).as_deref(), Ok(id), "{backups}");
         }
@@ -162,6 +181,8 @@ mod tests {
             ("1 a 100 released; 50 b 100 released", "several installations"),
             ("1 a 100 identity=1; 2 b 100 identity=1; 3 a 100 identity=1; 4 a 100 identity=1", "several installations"),
             ("1 a 100 identity=1; 2 a 100 identity=2", "different data"),
+            ("1 a 100; 2 b 100 from=a; 3 a 100; 4 b 100 from=a", "several installations"),
+            ("1 a 100; 2 b 10 from=a", "much smaller"),
             ("1 a 100; 2 a 10; 3 a 10", "much smaller"),
             ("1 a 100; 2 b 10 suspect; 20 b 10 suspect", "lost data"),
             ("1 a 100 released; 2 b 10 released; 20 b 10 released", "lost data"),

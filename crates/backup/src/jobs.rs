@@ -1,19 +1,24 @@
 //! The CronJobs, Jobs and containers that run the guardian's commands in the cluster.
 
+mod placement;
+
 use std::time::Duration;
 
-use guardian_objects::{LimitRange, NetworkPolicy, Texts, entries, metadata, names, quantity, sha256};
+use guardian_objects::{LimitRange, NetworkPolicy, Object, Texts, entries, metadata, names, quantity, sha256};
 use guardian_policy::Resource;
 use k8s_openapi::api::batch::v1::{CronJob, CronJobSpec, Job, JobSpec, JobTemplateSpec};
 use k8s_openapi::api::core::v1::{
     Capabilities, Container, EmptyDirVolumeSource, EnvFromSource, EnvVar, PodSpec, PodTemplateSpec, ResourceRequirements,
-    SeccompProfile, SecretEnvSource, SecurityContext, Volume, VolumeMount,
+    SeccompProfile, SecretEnvSource, SecretVolumeSource, SecurityContext, Volume, VolumeMount,
 };
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+pub use placement::Placement;
 use serde_json::json;
 
+use crate::definition::Definition;
 use crate::network;
+use crate::rights::Rights;
 
 /// The user of the guardian's image.
 const USER: i64 = 65532;
@@ -23,6 +28,16 @@ const PROGRAM: &str = "/tmp/guardian";
 pub const RESTIC: &str = "restic";
 /// The switch with which `backup base --if-due` makes weekly base backups.
 pub const WEEKLY: &str = "GUARDIAN_WEEKLY_BASE_BACKUPS";
+/// The default image with restic.
+pub const RESTIC_IMAGE: &str = "restic/restic:0.18.1";
+/// The bytes that a pod requests for restic's cache by default.
+pub(super) const STORAGE: u64 = 1 << 30;
+/// Where the container with restic finds the keys of the Secret as files, such as a certificate authority.
+const SECRET_FILES: &str = "/etc/restic";
+/// Where it finds the volume of a repository that is no bucket.
+pub const REPOSITORY_FOLDER: &str = "/repository";
+/// Its variable with the name of its node, if it has such a volume.
+pub const NODE_VARIABLE: &str = "GUARDIAN_NODE";
 /// The resource that a container's `emptyDir` takes.
 pub(super) const EPHEMERAL_STORAGE: &str = "ephemeral-storage";
 /// Keeps Karpenter and the Cluster Autoscaler from evicting a Job in order to remove its node.
@@ -39,6 +54,8 @@ pub struct Limits {
 }
 
 impl Limits {
+    /// The default for a Job with restic.
+    pub const USUAL: Self = Self { cpu: 1000, memory: 1 << 30 };
     /// Enough for the guardian without restic.
     pub const SMALL: Self = Self { cpu: 500, memory: 256 << 20 };
     /// For a pod that never runs, so that it takes nothing of a quota.
@@ -122,6 +139,8 @@ pub struct Restic {
     pub secret: String,
     /// The bytes that the pod requests for restic's cache and temporary files. With 0, it requests none.
     pub storage: u64,
+    /// What the definition of the repository adds to the pod, if there is one.
+    pub placement: Option<Placement>,
 }
 
 /// The ephemeral storage that a pod with restic requests by default. A LimitRange gives it a request of its own, and could refuse another one.
@@ -129,10 +148,38 @@ pub struct Restic {
 pub fn default_storage(ranges: &[LimitRange]) -> u64 {
     let rules = ranges.iter().flat_map(LimitRange::rules);
     let mut amounts = rules.flat_map(|rule| [rule.min(), rule.max(), rule.default_limits(), rule.default_requests()]).flatten();
-    if amounts.any(|amounts| amounts.get(EPHEMERAL_STORAGE).is_some()) { 0 } else { 1 << 30 }
+    if amounts.any(|amounts| amounts.get(EPHEMERAL_STORAGE).is_some()) { 0 } else { STORAGE }
 }
 
 impl Worker {
+    /// A pod as the definition of its repository describes it. `cluster` is explained at [`Definition::restic`].
+    #[must_use]
+    pub fn of(definition: &Definition, cluster: &str, image: &str, name: &str, arguments: Vec<String>) -> Self {
+        Self {
+            namespace: definition.namespace.clone(),
+            name: name.to_owned(),
+            image: image.to_owned(),
+            restic: Some(definition.restic(cluster)),
+            limits: definition.limits,
+            arguments,
+            switches: &[],
+            egress_ports: definition.settings.egress_ports.clone(),
+        }
+    }
+
+    fn placement(&self) -> Option<&Placement> {
+        self.restic.as_ref()?.placement.as_ref()
+    }
+
+    /// The objects that give the pod these rights. A cloud identity belongs to the ServiceAccount of a definition, so that one is used.
+    #[must_use]
+    pub fn permissions(&self, rights: &Rights) -> Vec<Object> {
+        match self.placement() {
+            Some(placement) => rights.roles(&self.namespace, &self.name, &placement.account),
+            None => rights.manifests(&self.namespace, &self.name),
+        }
+    }
+
     /// A CronJob whose Jobs are tried again `retries` times, and are ended after `deadline`.
     #[must_use]
     pub fn cron_job(&self, cron: &str, time_zone: &str, retries: i32, deadline: Duration) -> CronJob {
@@ -172,7 +219,11 @@ impl Worker {
     pub fn pod_metadata(&self) -> ObjectMeta {
         let archives_wal = matches!(self.arguments.as_slice(), [command, verb, ..] if command == "backup" && verb == "log");
         let annotations = (!archives_wal).then(|| entries(NO_CONSOLIDATION));
-        ObjectMeta { labels: Some(self.labels()), annotations, ..ObjectMeta::default() }
+        let mut metadata = ObjectMeta { labels: Some(self.labels()), annotations, ..ObjectMeta::default() };
+        if let Some(placement) = self.placement() {
+            placement.label(&mut metadata);
+        }
+        metadata
     }
 
     /// The labels of the pod. All Jobs with the same Secret have the same ones, because they connect to the same repository.
@@ -207,21 +258,28 @@ impl Worker {
                 PodSpec { containers: vec![container("guardian", &self.image, &arguments, self.limits)], ..PodSpec::default() }
             }
         };
-        PodSpec {
+        let mut pod = PodSpec {
             service_account_name: Some(self.name.clone()),
             restart_policy: Some("Never".to_owned()),
             enable_service_links: Some(false),
             node_selector: Some(entries([("kubernetes.io/os", "linux")])),
             ..pod
+        };
+        if let Some(placement) = self.placement() {
+            placement.place(&mut pod, &self.labels());
         }
+        pod
     }
 
     fn pod_with(&self, restic: &Restic, arguments: &[String]) -> PodSpec {
         let volume = Volume { name: "tmp".to_owned(), empty_dir: Some(EmptyDirVolumeSource::default()), ..Volume::default() };
-        let mounts =
-            Some(vec![VolumeMount { name: volume.name.clone(), mount_path: "/tmp".to_owned(), ..VolumeMount::default() }]);
+        let files = Volume {
+            name: "secret".to_owned(),
+            secret: Some(SecretVolumeSource { secret_name: Some(restic.secret.clone()), ..SecretVolumeSource::default() }),
+            ..Volume::default()
+        };
         let install = Container {
-            volume_mounts: mounts.clone(),
+            volume_mounts: Some(vec![mount(&volume, "/tmp")]),
             ..container("install", &self.image, &["backup", "install", PROGRAM].map(str::to_owned), self.limits)
         };
         // restic sizes its buffers by the processors of the node, and collects garbage only when its memory has doubled.
@@ -243,20 +301,26 @@ impl Worker {
         let main = Container {
             resources: Some(resources),
             command: Some(vec![PROGRAM.to_owned()]),
-            env: Some(
-                variables.map(|(name, value)| EnvVar { name: name.to_owned(), value: Some(value), value_from: None }).collect(),
-            ),
+            env: Some(variables.map(variable).collect()),
             env_from: Some(vec![EnvFromSource { secret_ref: Some(secret), ..EnvFromSource::default() }]),
-            volume_mounts: mounts,
+            volume_mounts: Some(vec![mount(&volume, "/tmp"), mount(&files, SECRET_FILES)]),
             ..container(RESTIC, &restic.image, arguments, self.limits)
         };
         PodSpec {
             init_containers: Some(vec![install]),
             containers: vec![main],
-            volumes: Some(vec![volume]),
+            volumes: Some(vec![volume, files]),
             ..PodSpec::default()
         }
     }
+}
+
+fn mount(volume: &Volume, path: &str) -> VolumeMount {
+    VolumeMount { name: volume.name.clone(), mount_path: path.to_owned(), ..VolumeMount::default() }
+}
+
+fn variable((name, value): (&str, String)) -> EnvVar {
+    EnvVar { name: name.to_owned(), value: Some(value), value_from: None }
 }
 
 #[cfg(test)]
@@ -268,7 +332,7 @@ mod tests {
     use super::*;
 
     fn restic(secret: &str, storage: u64) -> Option<Restic> {
-        Some(Restic { image: "restic".to_owned(), secret: secret.to_owned(), storage })
+        Some(Restic { image: "restic".to_owned(), secret: secret.to_owned(), storage, placement: None })
     }
 
     fn worker(restic: Option<Restic>) -> Worker {

@@ -11,7 +11,9 @@
 //! | `repository` | from restic's messages, whether the repository still works |
 //! | `damage` | which snapshots count in a damaged repository |
 //! | `postgres` | point-in-time recovery for PostgreSQL |
-//! | `jobs`, `rights` | the manifests of a schedule |
+//! | `timetable`, `jobs`, `rights` | the manifests of a schedule |
+//! | `definition`, `declared` | how an administrator has set a repository up, and what the scheduler keeps there for a policy's key `backup` |
+//! | `empty_database`, `risks` | what an empty database is restored from, and what could keep a backup from bringing it back |
 //! | `rescheduling` | the flags with which the backups of a renamed StatefulSet go on |
 //! | `dump_source`, `stall` | whether a pod may make a dump, and when a dump blocks the application |
 //! | `copy`, `network` | the copies of a StatefulSet for drills, proofs and restores, and the NetworkPolicies of the guardian's pods |
@@ -21,7 +23,10 @@ pub mod choice;
 pub mod contents;
 pub mod copy;
 pub mod damage;
+pub mod declared;
+pub mod definition;
 pub mod dump_source;
+pub mod empty_database;
 pub mod exchange;
 pub mod inventory;
 pub mod jobs;
@@ -32,5 +37,7 @@ pub mod repository;
 pub mod rescheduling;
 pub mod retention;
 pub mod rights;
+pub mod risks;
 pub mod stall;
 pub mod stored;
+pub mod timetable;

@@ -3,24 +3,12 @@
 use std::collections::BTreeMap;
 
 use guardian_ledger::State;
+use guardian_policy::Keep;
 use jiff::SignedDuration;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 
 use super::stored::{Backup, regular};
-
-/// What is kept. A backup stays if any rule keeps it. Without a rule, all stay.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Keep {
-    /// All backups of this many days before the proven one.
-    pub days: Option<u16>,
-    /// One backup for each of the last so many days that have one, in UTC.
-    pub daily: Option<u16>,
-    /// One for each of the last so many weeks, which begin on Monday.
-    pub weekly: Option<u16>,
-    /// One for each of the last so many months.
-    pub monthly: Option<u16>,
-}
 
 /// Gives all dates of a day, week or month the same numbers.
 type Period = fn(Date) -> (i16, i16);

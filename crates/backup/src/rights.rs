@@ -25,6 +25,14 @@ pub struct Original<'a> {
     pub installation: &'a str,
 }
 
+impl Original<'_> {
+    /// The arguments with which another `guardian` process means this StatefulSet.
+    #[must_use]
+    pub fn arguments(&self) -> Vec<String> {
+        vec![self.set.to_owned(), format!("--namespace={}", self.namespace), format!("--installation={}", self.installation)]
+    }
+}
+
 /// The copy in which a proof restores.
 #[derive(Clone, Copy, Debug)]
 pub struct ProofCopy<'a> {
@@ -195,7 +203,14 @@ impl Rights {
     /// The ServiceAccount `account` in the namespace `home`, with its Roles and their bindings.
     #[must_use]
     pub fn manifests(&self, home: &str, account: &str) -> Vec<Object> {
-        let name = format!("guardian:{home}:{account}");
+        let own = ServiceAccount { metadata: metadata(Some(home), account), ..ServiceAccount::default() };
+        [vec![Object::from_json(json!(own))], self.roles(home, account, account)].concat()
+    }
+
+    /// The Roles of the Job `job` in the namespace `home`, with their bindings to the ServiceAccount `account`.
+    #[must_use]
+    pub fn roles(&self, home: &str, job: &str, account: &str) -> Vec<Object> {
+        let name = format!("guardian:{home}:{job}");
         let role = |kind: &str| RoleRef { api_group: RBAC.to_owned(), kind: kind.to_owned(), name: name.clone() };
         let subject = Subject {
             kind: "ServiceAccount".to_owned(),
@@ -203,7 +218,7 @@ impl Rights {
             namespace: Some(home.to_owned()),
             api_group: None,
         };
-        let mut all = vec![json!(ServiceAccount { metadata: metadata(Some(home), account), ..ServiceAccount::default() })];
+        let mut all = Vec::new();
         for (namespace, rules) in &self.0 {
             let rules = Some(rules.clone());
             let subjects = Some(vec![subject.clone()]);

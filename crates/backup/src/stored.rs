@@ -22,6 +22,34 @@ pub const DUMP_FILE: &str = "/dump";
 /// The only file of a note.
 pub const NOTE_FILE: &str = "/note";
 
+/// The variable with the source that the definition of the repository names.
+pub const SOURCE_VARIABLE: &str = "GUARDIAN_SOURCE";
+/// The variable that tells this cluster from a rebuilt or a second one with the same source.
+pub const CLUSTER_VARIABLE: &str = "GUARDIAN_CLUSTER_ID";
+
+/// The cluster in which a Job of a defined repository runs. All its snapshots get the tags `source` and `cluster-id`.
+#[derive(Clone, Debug, Default)]
+pub struct Source {
+    /// The name that only one cluster may use at a time.
+    pub name: String,
+    /// The beginning of the UID of the namespace `kube-system`, or empty.
+    pub cluster: String,
+}
+
+impl Source {
+    /// The tags of a new snapshot.
+    #[must_use]
+    pub fn tags(&self) -> [String; 2] {
+        [format!("source={}", self.name), format!("cluster-id={}", self.cluster)]
+    }
+
+    /// Whether this cluster sees a snapshot. One without a source may be from before the definition. Damage concerns all sources.
+    #[must_use]
+    pub fn sees(&self, snapshot: &Snapshot) -> bool {
+        snapshot.hostname == crate::damage::HOST || snapshot.tag("source").is_none_or(|source| source == self.name)
+    }
+}
+
 /// An item of `restic snapshots --json`.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
@@ -114,6 +142,8 @@ pub struct Backup {
     pub data: Fingerprint,
     /// The name of the cluster in which it was made, if the schedule had one.
     pub cluster: Option<String>,
+    /// The UID of the StatefulSet from whose backups its data was restored.
+    pub restored_from: Option<String>,
     /// Whether a restore has made it of the data that it replaced.
     pub is_of_replaced_data: bool,
     /// The ID of the note with its inventory and warnings. The backups of earlier releases have none.
@@ -187,9 +217,14 @@ pub fn tag_value(text: &str) -> String {
 
 /// The tags of a new backup. Earlier releases find their backups by the first one.
 #[must_use]
-pub fn tags(data: &Fingerprint, cluster: Option<&str>) -> Vec<String> {
+pub fn tags(data: &Fingerprint, cluster: Option<&str>, restored_from: Option<&str>) -> Vec<String> {
     let volumes = Some(Vec::from_iter(data.volumes.iter().map(String::as_str)).join("+")).filter(|volumes| !volumes.is_empty());
-    let known = [("identity", data.identity.clone()), ("volumes", volumes), ("cluster", cluster.map(tag_value))];
+    let known = [
+        ("identity", data.identity.clone()),
+        ("volumes", volumes),
+        ("cluster", cluster.map(tag_value)),
+        ("restored-from", restored_from.map(tag_value)),
+    ];
     let known = known.into_iter().filter_map(|(key, value)| Some(format!("{key}={}", value?)));
     [data.installation.clone()].into_iter().chain(known).collect()
 }
@@ -212,6 +247,7 @@ pub fn backups(snapshots: &[Snapshot], hosts: &Hosts) -> Vec<Backup> {
             tree: snapshot.tree.clone(),
             data: fingerprint(snapshot),
             cluster: snapshot.tag("cluster").map(str::to_owned),
+            restored_from: snapshot.tag("restored-from").map(str::to_owned),
             is_of_replaced_data: snapshot.hostname == hosts.replaced,
             description: note("description").map(|note| note.id.clone()),
             was_suspect: notes.iter().any(|note| note.tag("suspect").is_some()),
@@ -265,6 +301,7 @@ pub(super) fn history(lines: &str) -> Vec<Backup> {
                 identity: value("identity=").map(str::to_owned),
                 volumes: value("volumes=").into_iter().flat_map(str::chars).map(String::from).collect(),
             },
+            restored_from: value("from=").map(str::to_owned),
             is_of_replaced_data: words.contains(&"replaced"),
             description: (!words.contains(&"released")).then(String::new),
             was_suspect: words.contains(&"suspect"),
@@ -293,7 +330,7 @@ mod tests {
     fn a_backup_is_read_as_it_was_stored_with_its_notes() {
         let hosts = Hosts::of("shop/db");
         let data = history("1 uid 7 identity=42 volumes=xy").remove(0).data;
-        let dump = snapshot("1", "shop/db", DUMP_FILE, &tags(&data, Some("eu, west")));
+        let dump = snapshot("1", "shop/db", DUMP_FILE, &tags(&data, Some("eu, west"), None));
         let plain = backups(std::slice::from_ref(&dump), &hosts).remove(0);
         assert_eq!(Fingerprint { time: data.time, ..plain.data.clone() }, data);
         assert_eq!(plain.to_string(), "backup 1 of 2027-01-01T03:00:00Z (7 bytes)");
@@ -304,7 +341,7 @@ mod tests {
 
         let note = |id, note: Note| snapshot(id, &hosts.notes, NOTE_FILE, &note.tags(&plain));
         let others = [snapshot("4", "shop/other", DUMP_FILE, &[]), snapshot("5", "shop/db", "/etc", &[])];
-        let replaced = snapshot("6", &hosts.replaced, DUMP_FILE, &tags(&data, None));
+        let replaced = snapshot("6", &hosts.replaced, DUMP_FILE, &tags(&data, None, None));
         let all =
             [&[note("2", Note::Description { is_suspect: true }), note("3", Note::Proof), dump, replaced][..], &others].concat();
         let [noted, replaced] = <[Backup; 2]>::try_from(backups(&all, &hosts)).unwrap();

@@ -56,7 +56,7 @@ async fn pass(key: &SetKey, set: &StatefulSet, since: Instant, context: &Context
         rest(key, set, context);
         return Ok(None);
     };
-    context.recorder.guards(key, &set.metadata, context.cluster.is_guarded(set));
+    context.recorder.metrics.guards(key, context.cluster.is_guarded(set));
 
     let now = context.clock.now();
     // Pods that are no longer guarded in place keep their label until their Services and their budget are as before.
@@ -109,7 +109,7 @@ async fn pass(key: &SetKey, set: &StatefulSet, since: Instant, context: &Context
 /// There are no guarded pods, or the namespace is not enabled.
 fn rest(key: &SetKey, set: &StatefulSet, context: &Context) {
     context.rest(key);
-    context.recorder.guards(key, &set.metadata, context.cluster.is_guarded(set));
+    context.recorder.metrics.guards(key, context.cluster.is_guarded(set));
     if context.cluster.is_enabled(&key.namespace) {
         // New pods may wait until the policy is approved.
         let waits = matches!(context.cluster.guard(set), Guard::Held(reason::WaitReason::PolicyNotApproved, _));

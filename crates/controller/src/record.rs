@@ -24,16 +24,22 @@ pub(super) struct Recorder {
     pub(super) metrics: Metrics,
     /// The current holds that have been reported.
     reported: Mutex<BTreeMap<SetKey, BTreeSet<(reason::WaitReason, String)>>>,
-    /// The StatefulSets that have been reported as unguarded and still are.
-    unguarded: Mutex<BTreeSet<SetKey>>,
 }
 
-/// Reason of the Event for a StatefulSet that a policy selects but whose template has nothing of the guardian, as in `guardian status`.
-const UNGUARDED: &str = "Unguarded";
+/// The reason of an Event about a failed hook or task, by which a user can select it, such as `PreStopFailed`.
+fn failure_of(hook: &str) -> String {
+    let name = if hook.starts_with("tasks.") {
+        "task"
+    } else {
+        hook.split(|letter: char| !letter.is_ascii_alphabetic()).next().unwrap_or(hook)
+    };
+    let (initial, rest) = name.split_at_checked(1).unwrap_or_default();
+    format!("{}{rest}Failed", initial.to_ascii_uppercase())
+}
 
 impl Recorder {
     pub(super) fn new(clock: Clock, events: Events, metrics: Metrics) -> Self {
-        Self { clock, events, metrics, reported: Mutex::default(), unguarded: Mutex::default() }
+        Self { clock, events, metrics, reported: Mutex::default() }
     }
 
     /// Sends the Events of records before the ledger is written. Their names are derived from the record, so a controller that is restarted
@@ -46,9 +52,11 @@ impl Recorder {
         if matches!(record.verdict, Verdict::Noted | Verdict::Skipped) {
             return Vec::new();
         }
+        let has_failed = matches!(record.verdict, Verdict::Failed | Verdict::Retrying);
+        let reason = if has_failed { failure_of(&record.hook) } else { record.reason.clone() };
         let content = EventContent {
-            warning: matches!(record.verdict, Verdict::Failed | Verdict::Retrying),
-            reason: &record.reason,
+            warning: has_failed,
+            reason: &reason,
             action: &record.hook,
             note: &record.message,
             id: hash(&(&record.pod_uid, &record.run, &record.reason, record.verdict.as_str(), record.attempt)),
@@ -114,33 +122,6 @@ impl Recorder {
         }
     }
 
-    /// Reports whether a StatefulSet is guarded. `None`: no policy applies to it. If nothing is written into its template, an Event says so
-    /// once, because a user who applied it while the webhook was down got no warning.
-    pub(super) fn guards(&self, key: &SetKey, set: &ObjectMeta, guarded: Option<bool>) {
-        self.metrics.guards(key, guarded);
-        let is_new = {
-            let mut unguarded = self.unguarded.lock();
-            if guarded == Some(false) {
-                unguarded.insert(key.clone())
-            } else {
-                unguarded.remove(key);
-                false
-            }
-        };
-        let Some(uid) = set.uid.as_deref().filter(|_| is_new) else { return };
-        let SetKey { namespace, name } = key;
-        let note = format!(
-            "a policy selects this StatefulSet, but nothing is written into its template: it was admitted before the policy, or \
-             while the webhook was down, or the policy cannot be applied to it. It will be guarded with its next template \
-             change; `guardian explain -n {namespace} {name}` shows what will be written"
-        );
-        tracing::warn!(namespace, set = name, "a policy selects the StatefulSet, but nothing is written into its template");
-        // Another process does not create the Event again, unless the StatefulSet has changed.
-        let id = hash(&(uid, UNGUARDED, set.generation));
-        let content = EventContent { warning: true, reason: UNGUARDED, action: "guard", note: &note, id };
-        drop(self.send(namespace, name, uid, &content));
-    }
-
     /// Reports that more hooks are due in a namespace than may run at a time, or that this is over, on the StatefulSet that was the first to
     /// wait, if it still exists.
     pub(super) fn braked(&self, said: &ReportedDelay, set_uid: Option<&str>, bounds: Bounds) {
@@ -180,6 +161,5 @@ impl Recorder {
     /// Forgets a StatefulSet that is gone.
     pub(super) fn forget(&self, set: &SetKey) {
         self.metrics.forget(set);
-        self.unguarded.lock().remove(set);
     }
 }

@@ -101,6 +101,9 @@ pub const IF_EMPTY: &str = "--if-empty";
 
 /// The variable with the exit code by which `init` says that the volume has no data.
 pub const EXIT_IF_EMPTY: &str = "GUARDIAN_EXIT_IF_EMPTY";
+/// What `init` writes to its log if the hook has ended with that code. A restore takes it as the evidence that it replaces nothing.
+pub const FOUND_NO_DATA: &str =
+    "the volume has no data, so init asks the controller whether the pod may start. If it keeps waiting, see `guardian status`";
 
 /// The one of a pod's own hooks that runs while `init` waits: it succeeds if the cluster is up.
 pub const ALIVE: &str = "position.alive";

@@ -17,6 +17,11 @@ use crate::{State, version};
 pub const LABEL: &str = "stateful-guardian.io/backup-schedule";
 const PREFIXES: [&str; 2] = ["guardian-backups-", "guardian-snapshot-proofs-"];
 const GENERATION: &str = "generation";
+/// Only the scheduler's ConfigMaps have this key.
+pub const REPOSITORY: &str = "repository";
+const PROBLEM: &str = "problem";
+/// The most characters of a problem.
+const LONGEST_PROBLEM: usize = 900;
 /// The steps that can be announced, each with its key in the ConfigMap.
 const STEPS: [(&str, &str); 3] = [(BACKUP, BACKUP), (PROOF, PROOF), (LOG, "log")];
 
@@ -27,6 +32,12 @@ pub struct Announcement {
     pub schedules: BTreeMap<String, String>,
     /// The [`backup_steps::generation`] of the guardian that has written the CronJobs.
     pub generation: u32,
+    /// `NAMESPACE/NAME` of the repository, if the scheduler keeps the CronJobs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub repository: Option<String>,
+    /// What keeps them from running, as far as the scheduler knows.
+    #[serde(skip)]
+    pub problem: Option<String>,
 }
 
 /// The names of a StatefulSet's ConfigMaps: that for its backups, and that for the proofs of its snapshots.
@@ -44,7 +55,10 @@ pub fn set_of(name: &str) -> Option<&str> {
 impl Announcement {
     /// Removes from the data of a ConfigMap what no announcement has, so that a watch need not keep it.
     pub fn keep_known(data: &mut BTreeMap<String, String>) {
-        data.retain(|key, value| (key == GENERATION || STEPS.iter().any(|(_, known)| key == known)) && value.len() <= 200);
+        let is_known = |key: &str| [GENERATION, REPOSITORY].contains(&key) || STEPS.iter().any(|(_, known)| key == *known);
+        data.retain(|key, value| {
+            is_known(key) && value.len() <= 200 || key == PROBLEM && value.chars().count() <= LONGEST_PROBLEM
+        });
     }
 
     /// Reads the data of a StatefulSet's ConfigMaps. It has two if its snapshots are proven, too. A schedule that is not valid is left out.
@@ -53,11 +67,16 @@ impl Announcement {
             let schedule =
                 |(step, key): (&str, &str)| Some((step.to_owned(), backup_steps::schedule(data.get(key)?.trim()).ok()?));
             let generation = data.get(GENERATION).and_then(|number| number.parse().ok()).unwrap_or_default();
-            Self { schedules: STEPS.into_iter().filter_map(schedule).collect(), generation }
+            Self {
+                schedules: STEPS.into_iter().filter_map(schedule).collect(),
+                generation,
+                repository: data.get(REPOSITORY).cloned(),
+                problem: data.get(PROBLEM).cloned(),
+            }
         };
         maps.into_iter().map(one).reduce(|first, mut other| {
             other.schedules.extend(first.schedules);
-            Self { generation: first.generation.min(other.generation), ..other }
+            Self { generation: first.generation.min(other.generation), schedules: other.schedules, ..first }
         })
     }
 
@@ -73,8 +92,10 @@ impl Announcement {
         let entry = |(step, key): (&str, &str)| Some((key.to_owned(), self.schedules.get(step)?.clone()));
         let mut data: BTreeMap<String, String> = STEPS.into_iter().filter_map(entry).collect();
         data.insert(GENERATION.to_owned(), self.generation.to_string());
+        data.extend(self.repository.clone().map(|name| (REPOSITORY.to_owned(), name)));
+        data.extend(self.problem.as_ref().map(|why| (PROBLEM.to_owned(), why.chars().take(LONGEST_PROBLEM).collect())));
         let [of_backups, of_snapshots] = names(set);
-        let name = if self.schedules.contains_key(BACKUP) { of_backups } else { of_snapshots };
+        let name = if self.schedules.contains_key(BACKUP) || self.repository.is_some() { of_backups } else { of_snapshots };
         let metadata = ObjectMeta { labels: Some(entries([(LABEL, "true")])), ..metadata(Some(namespace), &name) };
         Object::from_json(json!(ConfigMap { metadata, data: Some(data), ..ConfigMap::default() }))
     }
@@ -109,7 +130,11 @@ mod tests {
     use super::*;
 
     fn of(steps: &[(&str, &str)]) -> Announcement {
-        Announcement { schedules: steps.iter().map(|(step, at)| ((*step).to_owned(), (*at).to_owned())).collect(), generation: 7 }
+        Announcement {
+            schedules: steps.iter().map(|(step, at)| ((*step).to_owned(), (*at).to_owned())).collect(),
+            generation: 7,
+            ..Announcement::default()
+        }
     }
 
     #[test]

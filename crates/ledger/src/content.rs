@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::Rest;
 use super::window::Window;
+use super::{EmptyDatabase, Rest};
 
 /// Which data a database had at one time, and how much.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -68,6 +68,15 @@ pub struct Content {
     /// The first warnings of the newest backup that its policy has not accepted.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub omissions: Vec<String>,
+    /// What the newest backup has found that could keep it from being restored.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub risks: Vec<String>,
+    /// The UID of the StatefulSet from whose backups the present data was restored.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub restored_from: Option<String>,
+    /// The database has no data, and its pods wait for a restore.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub empty: Option<EmptyDatabase>,
     /// A load has begun, and has not succeeded.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub incomplete: Option<Load>,

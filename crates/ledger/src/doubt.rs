@@ -1,9 +1,14 @@
 //! Whether a database may have lost data, what brings it back, and what ends the doubt.
 
+use std::collections::BTreeSet;
+
+use guardian_objects::sha256;
+use guardian_policy::reason::WaitReason;
 use jiff::Timestamp;
+use serde_json::json;
 
 use crate::backup_steps::BACKUP;
-use crate::{DataLoss, Fingerprint, GoodBackup, State, Window};
+use crate::{DataLoss, Fingerprint, GoodBackup, State, StoredWait, Window};
 
 impl State {
     /// Whether the present data may not be the right one: the controller has seen a loss, the backups suggest one, or a load has
@@ -96,14 +101,39 @@ impl State {
         self.content.earlier_window.iter().chain(&self.restorable).filter(move |window| Some(window.to) > time)
     }
 
+    /// Names all that [`Self::accept_data`] would end, so that an annotation cannot accept a later loss. It is `None` without a doubt.
+    #[must_use]
+    pub fn doubt_id(&self) -> Option<String> {
+        let doubts = [
+            self.data.loss.as_ref().map(|loss| loss.since.to_string()),
+            self.content.suspicion.as_ref().map(|suspicion| suspicion.why.clone()),
+            self.failed_load().map(|load| load.into.time.to_string()),
+            self.content.empty.as_ref().map(|empty| empty.since.to_string()),
+            self.empty_primary().map(|hold| hold.since.to_string()),
+        ];
+        doubts.iter().any(Option::is_some).then(|| sha256::digits([json!([self.set_uid, doubts]).to_string()], 4))
+    }
+
+    fn empty_primary(&self) -> Option<&StoredWait> {
+        self.holds.iter().find(|hold| hold.reason == WaitReason::EmptyPrimary.as_str())
+    }
+
     /// A person says that the data is right as it is now. Returns what was doubted.
     pub fn accept_data(&mut self, present: Fingerprint) -> Option<String> {
         let incomplete =
             self.content.incomplete.as_ref().map(|load| format!("the restore of backup {} has not succeeded", load.backup));
         let doubt = self.content.suspicion.as_ref().map(|suspicion| suspicion.why.clone()).or(incomplete);
         self.content.accept();
-        let is_held = self.holds.iter().any(|hold| hold.reason == guardian_policy::reason::WaitReason::EmptyPrimary.as_str());
-        if is_held {
+        if self.content.empty.is_some() {
+            self.allow_empty_start(present.time);
+            self.content.accepted = Some(present);
+            self.content.restored_from = None;
+            self.data.accept();
+            // The person has accepted that these volumes are lost.
+            self.data.lost_volumes = self.volumes_of_members();
+            return Some("the database has no data. It starts empty now".to_owned());
+        }
+        if self.empty_primary().is_some() {
             self.data.empty_start_allowed = Some(present.time);
             return Some("the primary has no data. It starts empty now, and its replicas may copy that".to_owned());
         }
@@ -112,6 +142,7 @@ impl State {
         }
         // Otherwise, the next backup would report the same loss again.
         self.content.accepted = Some(present);
+        self.content.restored_from = None;
         self.data.accept().map(|loss| loss.why)
     }
 
@@ -128,7 +159,11 @@ impl State {
             Fingerprint { time: now, installation: set_uid.to_owned(), identity: identity.clone(), ..Fingerprint::default() };
         self.accept_restored(restored);
         (self.data.identity, self.content.incomplete) = (identity, None);
-        self.data.lost_volumes =
-            self.answered.values().filter_map(|start| start.volume.as_deref()).map(Fingerprint::short).collect();
+        self.data.lost_volumes = self.volumes_of_members();
+    }
+
+    /// The short UIDs of the PVCs on which the members have last started.
+    fn volumes_of_members(&self) -> BTreeSet<String> {
+        self.answered.values().filter_map(|start| start.volume.as_deref()).map(Fingerprint::short).collect()
     }
 }

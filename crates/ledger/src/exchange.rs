@@ -95,6 +95,12 @@ pub struct Exchange {
     /// Whether the user has named that moment as `latest`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub to_latest: bool,
+    /// Whether the scheduler has begun it, because the database was empty.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_automatic: bool,
+    /// The UID of the StatefulSet whose backup is restored.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub restored_from: Option<String>,
     /// What the rehearsal of a migration has seen.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rehearsed: Option<Rehearsed>,

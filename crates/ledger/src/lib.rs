@@ -21,6 +21,7 @@
 //! | `turn` | the turn of the StatefulSet in its group |
 //! | `history` | the records for people |
 //! | `backup_steps`, `announcement` | the schedules of the backups, their results, and when a backup is too old |
+//! | `declared`, `request` | what the controller asks of the scheduler, and what people have asked for by annotations |
 //! | `loading`, `doubt`, `omissions` | when a dump or a load may start, whether data may be lost, and what a backup has left out |
 //! | `exclusion` | which operations may run beside each other |
 //! | `inspected`, `pending`, `wait` | the answer of the command `inspect`, why a pod does not start, and a reported wait |
@@ -33,6 +34,7 @@ mod capacity;
 mod content;
 pub mod copied_runners;
 mod data;
+mod declared;
 mod doubt;
 mod episode;
 pub mod exchange;
@@ -51,6 +53,7 @@ mod omissions;
 mod overdue;
 pub mod pending;
 mod remembered;
+mod request;
 mod resize;
 mod restart;
 mod shutdown;
@@ -76,6 +79,7 @@ use serde_json::Value;
 pub use capacity::{Capacity, MemoryUse, Place, PodUse, Reserve, ReserveState, VolumeUse};
 pub use content::{Content, Fingerprint, GoodBackup, Load, Suspicion};
 pub use data::{DataLoss, EarlierData, KnownData, MemberData};
+pub use declared::{DeclaredBackups, EmptyDatabase};
 pub use episode::{Episode, Run, Scope};
 pub use exchange::kind::{ExchangeKind, RestoreRequest};
 pub use exchange::messages::advice_to_set_aside;
@@ -89,6 +93,7 @@ pub use inspection::{Inspection, Limit, Reported, Server};
 pub use lasting::{Failure, Failures, Released, Shed, StoredWait, TriggeredRule};
 pub use overdue::{GivenUp, Overdue};
 pub use remembered::{RememberedSet, Succession};
+pub use request::AnsweredRequest;
 pub use resize::Resize;
 pub use restart::{Answer, LetIn, Position, Restart};
 pub use shutdown::Shutdown;
@@ -229,6 +234,12 @@ pub struct State {
     /// The digest of the announcement from which the schedules in `backups` were last taken.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub announced: Option<String>,
+    /// The backups that its policy declares.
+    #[serde(default, rename = "declaredBackups", skip_serializing_if = "Option::is_none")]
+    pub declared: Option<DeclaredBackups>,
+    /// The requests that have been answered, by their annotation.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub requests: BTreeMap<String, AnsweredRequest>,
     /// The newest times to which the archived log restores the database.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restorable: Option<Window>,
@@ -403,6 +414,8 @@ impl State {
     pub fn begin_anew(&mut self) {
         let (volumes, rest) = (std::mem::take(&mut self.volumes), std::mem::take(&mut self.rest));
         let mut new = Self { volumes, rest, exchanges: std::mem::take(&mut self.exchanges), ..Self::new(&self.set_uid) };
+        new.declared = self.declared.take();
+        new.requests = std::mem::take(&mut self.requests);
         // The older data is not forgotten while it is missed.
         if self.data.loss.is_some()
             && self.data.succession.as_ref().is_some_and(|succession| succession.successor == self.set_uid)

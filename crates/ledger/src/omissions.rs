@@ -9,10 +9,19 @@ const LONGEST: usize = 300;
 impl Content {
     /// Records the warnings of a new backup in the place of the earlier ones.
     pub fn note_omissions(&mut self, warnings: &[String], accepted: &[String]) {
-        let is_accepted = |warning: &&String| accepted.iter().any(|name| !name.is_empty() && warning.contains(name));
-        let open = warnings.iter().filter(|warning| !is_accepted(warning));
-        self.omissions = open.take(MOST).map(|warning| warning.chars().take(LONGEST).collect()).collect();
+        self.omissions = not_accepted(warnings, accepted);
     }
+
+    /// Records the risks that a new backup has found in the place of the earlier ones.
+    pub fn note_risks(&mut self, risks: &[String], accepted: &[String]) {
+        self.risks = not_accepted(risks, accepted);
+    }
+}
+
+fn not_accepted(warnings: &[String], accepted: &[String]) -> Vec<String> {
+    let is_accepted = |warning: &&String| accepted.iter().any(|name| !name.is_empty() && warning.contains(name));
+    let open = warnings.iter().filter(|warning| !is_accepted(warning));
+    open.take(MOST).map(|warning| warning.chars().take(LONGEST).collect()).collect()
 }
 
 #[cfg(test)]

@@ -17,7 +17,7 @@ use super::observed::Observed;
 use super::upkeep::roles;
 
 /// The check of a volume with data has ended after this time, so an `init` that still runs has found none.
-const CHECKED_WITHIN: SignedDuration = SignedDuration::from_secs(20);
+pub(crate) const CHECKED_WITHIN: SignedDuration = SignedDuration::from_secs(20);
 
 /// A former primary that must not start if it has no data.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -36,6 +36,7 @@ pub mod capacity;
 pub mod cause;
 mod decide;
 mod driver;
+mod empty_database;
 mod empty_primary;
 mod facts;
 pub mod metric;
@@ -52,7 +53,7 @@ mod tests;
 
 pub use decide::decide;
 pub use driver::attempt::{in_words, refusal};
-pub use driver::change::{Change, RuleChange};
+pub use driver::change::{Change, Granted, RuleChange};
 pub use driver::effect::Effect;
 pub use driver::step::Step;
 pub use driver::view::{Decision, Relabel, Upkeep};

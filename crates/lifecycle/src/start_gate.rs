@@ -1,9 +1,10 @@
 //! Decides whether a pod must wait in its init container before its application starts.
 //!
-//! | hook | which pods wait | until |
+//! | key | which pods wait | until |
 //! |---|---|---|
 //! | `position` | all pods, while no member runs | the [restart](super::scenarios::restart) of the cluster lets them in |
 //! | `failover` | the lost primary, and pods without data | the [failover](super::scenarios::failover) has ended |
+//! | `restoreIfEmpty` | pods without data, while no member runs | the [empty database](super::empty_database) is restored or may start |
 //!
 //! The methods of [`Policy`] in this file say whether a policy has such a gate. [`entry`] says whether it is open for one pod.
 
@@ -12,6 +13,7 @@ use guardian_policy::Policy;
 
 use super::driver::data_origin::may_have_member_data;
 use super::driver::view::View;
+use super::empty_database;
 use super::observed::Observed;
 use super::scenarios::replace;
 use super::scenarios::restart::{unheard, unseen};
@@ -41,7 +43,7 @@ pub fn entry(observed: &Observed, policy: Option<&Policy>, ledger: &State, ordin
     if ledger.outage.failover.as_ref().is_some_and(|failover| ordinal == failover.lost || !may_have_member_data(&view, ordinal)) {
         return if observed.pods.get(&ordinal).is_some_and(|pod| pod.is_gated) { MayStart::AfterFailover } else { MayStart::No };
     }
-    if replace::is_half_done(&view, ordinal) {
+    if replace::is_half_done(&view, ordinal) || empty_database::holds(&view, ordinal) {
         return MayStart::No;
     }
     let run = observed.pods.get(&ordinal).and_then(|pod| pod.init.as_ref());

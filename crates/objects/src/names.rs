@@ -84,6 +84,14 @@ pub const UPDATE: &str = "stateful-guardian.io/update";
 pub const UPDATE_WHY: &str = "stateful-guardian.io/update-why";
 /// Another one: its health, the names of its problems and the time of its last backup, as JSON.
 pub const HEALTH: &str = "stateful-guardian.io/health";
+/// StatefulSet annotation, with the UID of the primary's pod: a person asks for a switchover.
+pub const SWITCHOVER_FROM: &str = "stateful-guardian.io/switchover-from";
+/// StatefulSet annotation, with the name of a revision: a person approves the update to it.
+pub const APPROVE_UPDATE: &str = "stateful-guardian.io/approve-update";
+/// StatefulSet annotation, with the ID of a doubt about the data: a person accepts the present data.
+pub const ACCEPT_DATA: &str = "stateful-guardian.io/accept-data";
+/// The annotations with which a person asks the controller for something.
+pub const REQUESTS: [&str; 3] = [SWITCHOVER_FROM, APPROVE_UPDATE, ACCEPT_DATA];
 /// Annotation of a StatefulSet or its pod template, with the tag of the database's image as its value: that image may start although the data does
 /// not seem to fit it.
 pub const ALLOW_DATA_CHANGE: &str = "stateful-guardian.io/allow-data-change";
@@ -129,6 +137,15 @@ pub const PARKED: &str = "stateful-guardian.io/parked";
 pub const EXCHANGE: &str = "stateful-guardian.io/exchange";
 /// The label of the pods of backup Jobs, by which a NetworkPolicy selects them. It names the Secret of their repository.
 pub const JOB_FOR: &str = "stateful-guardian.io/job-for";
+/// ConfigMap label: the ConfigMap defines a repository of backups.
+pub const REPOSITORY: &str = "stateful-guardian.io/repository";
+/// The label of the objects that the scheduler keeps in the namespace of a repository.
+pub const SCHEDULED: &str = "stateful-guardian.io/scheduled";
+/// The annotation of such an object, with `NAMESPACE/SET` of its database, or with the name of its repository.
+pub const SCHEDULED_FOR: &str = "stateful-guardian.io/scheduled-for";
+/// The annotation of a namespace for proofs, and of their NetworkPolicies. It has `NAMESPACE/SET` of the original, or only the namespace if
+/// all its databases are proven there.
+pub const PROOF_OF: &str = "stateful-guardian.io/proof-of";
 /// The annotation of a CronJob whose schedule has a NetworkPolicy. It lists the further ports that the user has allowed.
 pub const EGRESS_PORTS: &str = "stateful-guardian.io/egress-ports";
 /// VolumeSnapshot label: the task that has requested it, or `before.update`. The guardian deletes only VolumeSnapshots that have this label.

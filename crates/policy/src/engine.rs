@@ -81,6 +81,15 @@ impl Engine {
         self.card.level == Level::Basic
     }
 
+    /// The code that is particular to its database.
+    pub(super) fn logic(&self) -> Option<Logic> {
+        let described = match &self.card.same_database_as {
+            Some(name) => Self::find(name)?,
+            None => self,
+        };
+        described.card.database.as_ref()?.logic
+    }
+
     /// The manifest of its policy with all scripts, for the StatefulSet of its example.
     #[must_use]
     pub fn example(&self) -> &str {

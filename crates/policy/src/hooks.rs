@@ -216,6 +216,12 @@ impl Hooks {
         self.init.as_ref().map(|hook| hook.wait(START_WAIT)).max(self.failover_wait()).unwrap_or_default()
     }
 
+    /// Whether the hook `init` tells the runner that the volume has no data.
+    #[must_use]
+    pub fn reports_empty_volume(&self) -> bool {
+        self.init.as_ref().is_some_and(|init| init.mentions(&[guardian_hook::protocol::EXIT_IF_EMPTY]))
+    }
+
     /// How long it waits at least if there may be a failover: until its hook has ended, and the next controller has taken the place of one that died.
     pub(super) fn failover_wait(&self) -> Option<Duration> {
         self.failover.as_ref().map(|hook| hook.timeout.saturating_add(NEXT_LEADER).min(MAX_TIMEOUT))

@@ -6,7 +6,7 @@
 //! |---|---|
 //! | `hooks` | the table of hooks: a new one is a row there |
 //! | `hook`, `rule`, `parts`, `selector` | one hook or task, one rule, everything else that a policy consists of, and which StatefulSets it selects |
-//! | `drill` | the commands of `guardian drill` |
+//! | `drill`, `backup` | the commands of `guardian drill`, and the backups that a policy declares |
 //! | `limits`, `problem` | limits and defaults, and everything that can be wrong, with the messages |
 //! | `yaml`, `schema`, `written`, `parse` | text to typed document, the types of that document with their JSON Schema, document to [`Policy`] |
 //! | `engine`, `from`, `origin` | the policies that come with the guardian, how one that names them is written out, and what a policy has of them |
@@ -22,6 +22,7 @@
 //! | `role`, `probe`, `window` | what the output of a command means, and when an update may begin |
 
 mod approval;
+mod backup;
 mod condensed;
 mod drill;
 mod engine;
@@ -61,6 +62,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub use approval::{Approval, Approvals, Full};
+pub use backup::{BackupPlan, Keep};
 pub use condensed::condensed;
 pub use drill::Drill;
 pub use engine::{
@@ -171,6 +173,8 @@ pub struct Policy {
     pub members: bool,
     /// Whether the database may lose its data without an alarm.
     pub cache: bool,
+    /// The backups that the scheduler makes.
+    pub backup: Option<BackupPlan>,
     /// A warning of a backup that has one of these texts is no problem.
     pub accepted_omissions: Vec<String>,
     /// How pods are updated; `None` for the StatefulSet's own strategy.
@@ -225,13 +229,6 @@ impl Policy {
     #[must_use]
     pub fn prepares_data(&self) -> bool {
         self.hooks.init.is_some() && !self.is_basic()
-    }
-
-    /// Whether its hook `init` waits for the controller if the volume is empty, so that a primary cannot start without its data.
-    #[must_use]
-    pub fn holds_empty_primary(&self) -> bool {
-        self.role.is_some()
-            && self.hooks.init.as_ref().is_some_and(|init| init.mentions(&[guardian_hook::protocol::EXIT_IF_EMPTY]))
     }
 
     /// Its name and revision, for the audit trail.

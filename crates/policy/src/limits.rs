@@ -51,3 +51,5 @@ pub const USUAL_PRIMARY_ROLES: [&str; 3] = ["primary", "master", "leader"];
 
 /// Labels that a metric may not have: those of every series of an application, and those that Prometheus adds when it scrapes.
 pub(super) const RESERVED_LABELS: [&str; 5] = ["namespace", "set", "pod", "job", "instance"];
+/// How long a backup or a proof may take by default.
+pub const BACKUP_TIMEOUT: Duration = Duration::from_hours(6);

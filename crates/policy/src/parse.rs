@@ -1,7 +1,8 @@
 //! Parses a ConfigMap that has the whole policy, without `from`, into a [`Policy`], or lists everything that is wrong with it.
 //!
-//! `hooks`, `failover`, `rules`, `volumes`, `drill` and `runtime` (role, metrics, traffic, updates) check those parts; `program`, `cron` and `scalars` the values in them.
+//! `hooks`, `failover`, `rules`, `volumes`, `backup`, `drill` and `runtime` (role, metrics, traffic, updates) check those parts; `program`, `cron` and `scalars` the values in them.
 
+mod backup;
 mod cron;
 mod drill;
 mod failover;
@@ -32,6 +33,11 @@ use super::{Engine, Origin, Policy, size, yaml};
 
 /// Parses the `data` of the policy ConfigMap `name`. The caller adds the digest, which is that of the user's own ConfigMap.
 pub(super) fn parse_whole(name: &str, data: &BTreeMap<String, String>) -> Result<Policy, Invalid> {
+    parse_written_out(name, data, None)
+}
+
+/// Like [`parse_whole`]. `from` is the built-in policy that has been written into the text.
+pub(super) fn parse_written_out(name: &str, data: &BTreeMap<String, String>, from: Option<&Engine>) -> Result<Policy, Invalid> {
     let text = data.get(POLICY_KEY).ok_or_else(|| PolicyError::of_map(Problem::NoPolicyKey))?;
     let document = yaml::read(text)?;
     let mut check = Check {
@@ -44,7 +50,7 @@ pub(super) fn parse_whole(name: &str, data: &BTreeMap<String, String>) -> Result
         metrics: Vec::new(),
         failover_at: None,
     };
-    let policy = check.policy(name, document);
+    let policy = check.policy(name, document, from);
     check.errors.sort_by_key(|error| error.place);
     if check.errors.is_empty() { Ok(policy) } else { Err(Invalid(check.errors)) }
 }
@@ -97,7 +103,7 @@ impl Declared {
 }
 
 impl Check<'_> {
-    fn policy(&mut self, name: &str, document: Document) -> Policy {
+    fn policy(&mut self, name: &str, document: Document, from: Option<&Engine>) -> Policy {
         self.constant("apiVersion", &document.api_version, API_VERSION);
         self.constant("kind", &document.kind, KIND);
         let ready_after = Spanned::place(&document.ready_after);
@@ -153,6 +159,7 @@ impl Check<'_> {
             traffic: document.traffic.map(|t| self.traffic(t)),
             members: document.members.unwrap_or_default(),
             cache: document.cache.unwrap_or_default(),
+            backup: None,
             accepted_omissions: document.accepted_omissions.unwrap_or_default(),
             update: document.update.and_then(|u| self.update(u)),
             unblocks,
@@ -162,6 +169,7 @@ impl Check<'_> {
             doubts: Vec::new(),
         };
         policy.monitor = document.monitor.map(|monitor| Arc::new(self.monitor(monitor, &policy)));
+        policy.backup = document.backup.map(|backup| self.backup(backup, &policy, from.or(copied)));
         policy.size += self.pasted_bytes;
         policy.origin = copied.map(|engine| Origin::of_copy(engine, &policy));
         self.pod_hooks(&policy.hooks);

@@ -171,6 +171,12 @@ reasons! {
         SeparateDatabases,
         /// A primary without data is kept from starting, because another member still has the data.
         EmptyPrimary,
+        /// A database without data waits until its newest backup is restored, or the repository has answered that it has none.
+        AwaitsBackup,
+        /// A database without data is kept from starting, and it is not restored without a person.
+        EmptyDatabase,
+        /// The policy declares backups, and something keeps them from running.
+        BackupsBlocked,
         /// A pod still claims a role that another pod has with a higher version.
         RoleOutdated,
         /// The database does not accept writes.
@@ -219,8 +225,9 @@ reasons! {
         MembersNotCurrent,
         /// All members may have been lost, and it is not known yet who has the newest data.
         ClusterRestart,
-        /// A restore or a migration exchanges the data, and keeps the pods stopped or waits for a release.
-        Exchange,
+        /// A restore or a migration replaces the data, and keeps the pods stopped or waits for a release.
+        #[serde(alias = "Exchange")]
+        ReplacingData,
         /// An update of the pods waits for its window, or for a person.
         UpdateWaits,
         /// An update of the pods has stopped, because one did not come back or its hook failed.
@@ -253,7 +260,8 @@ impl WaitReason {
                 | Self::RoleMissing
                 | Self::FailoverUnready
                 | Self::MembersNotCurrent
-                | Self::Exchange
+                | Self::AwaitsBackup
+                | Self::ReplacingData
         )
     }
 }

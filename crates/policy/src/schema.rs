@@ -3,6 +3,7 @@
 //! These types check only what a YAML parser can check; [`super::parse`] turns them into a [`super::Policy`]. The JSON Schema is generated from
 //! them, so their comments are shown by editors and in the reference of `docs/policy.md`.
 
+pub(super) mod backup;
 pub(super) mod drill;
 
 use std::collections::BTreeMap;
@@ -92,6 +93,8 @@ pub(super) struct Document {
     pub(super) members: Option<bool>,
     /// If `true`, the database is a [cache](data.md#caches): nothing is reported or refused because it starts empty
     pub(super) cache: Option<bool>,
+    /// [Backups](backups.md) with their proofs and retention, and whether an empty database is restored
+    pub(super) backup: Option<Spanned<backup::Backup>>,
     /// Names of things that a dump may [lack](backups.md#what-a-dump-contains). A warning of a backup that has one of these texts is no problem
     pub(super) accepted_omissions: Option<Vec<String>>,
     /// How pods are updated. Default: Kubernetes follows the StatefulSet's `updateStrategy`

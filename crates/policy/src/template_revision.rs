@@ -34,6 +34,8 @@ struct InTemplates<'p> {
     spread: &'p [String],
     collect: Collect,
     traffic: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    waits_for_restore: bool,
 }
 
 #[derive(Serialize)]
@@ -71,6 +73,7 @@ impl Policy {
             spread: &self.protect.spread,
             collect: self.collect,
             traffic: self.traffic.is_some(),
+            waits_for_restore: self.restores_if_empty() && self.hooks.position.is_none(),
         };
         let text = serde_json::to_string(&written).unwrap_or_default(); // cannot fail: its keys are strings
         sha256::digits([text], 8)

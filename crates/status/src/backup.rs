@@ -12,6 +12,8 @@ use super::set::SetSummary;
 use super::task::{Run, Task};
 use crate::problem::{Kind, Problem};
 
+const UNLESS_ACCEPTED: &str = "Remove the cause, or accept it with a part of its text in the policy's `acceptedOmissions`. The next backup then ends this problem";
+
 impl SetSummary {
     /// The backup and its proof, if they have run or have a schedule.
     pub fn backups(&self, now: Timestamp) -> Vec<Task<'_>> {
@@ -49,8 +51,14 @@ impl SetSummary {
                 return Some(Problem { severity, ..Problem::new(Kind::BackupOverdue, facts).of_part(step) });
             }
             let facts = format!("{facts}, because the database is shut down at its scheduled times");
-            let flag = if [PROOF, REPLAY].contains(&step.as_str()) { "--prove-at" } else { "--backup-at" };
-            let remedy = format!("Repeat `guardian backup schedule` with `{flag}` and a time at which it runs");
+            let is_proof = [PROOF, REPLAY].contains(&step.as_str());
+            let remedy = if self.has_declared_backups() {
+                let key = if is_proof { "proofSchedule" } else { "schedule" };
+                format!("Set `backup.{key}` in its policy to a time at which it runs")
+            } else {
+                let flag = if is_proof { "--prove-at" } else { "--backup-at" };
+                format!("Repeat `guardian backup schedule` with `{flag}` and a time at which it runs")
+            };
             let problem = Problem::quoting(Kind::BackupOverdue, format!("{facts}. {remedy}"));
             Some(Problem { severity, ..problem.of_part(step).with_facts(&facts).with_remedy(&remedy) })
         })
@@ -99,7 +107,7 @@ impl SetSummary {
     pub(super) fn outdated_cron_jobs(&self) -> Option<String> {
         let advice =
             "an older guardian has written the CronJobs of its backups: repeat `guardian backup schedule`, and apply the output";
-        self.ledger()?.state.has_outdated_cron_jobs().then(|| advice.to_owned())
+        (self.ledger()?.state.has_outdated_cron_jobs() && !self.has_declared_backups()).then(|| advice.to_owned())
     }
 
     pub(super) fn failed_backups(&self) -> impl Iterator<Item = Problem> {
@@ -116,9 +124,22 @@ impl SetSummary {
     pub(super) fn incomplete_backup(&self) -> Option<Problem> {
         let omissions = Some(&self.ledger()?.state.content.omissions).filter(|omissions| !omissions.is_empty())?;
         let facts = "The newest backup is incomplete";
-        let remedy = "Remove the cause, or accept it with a part of its text in the policy's `acceptedOmissions`. The next backup then ends this problem";
-        let problem = Problem::quoting(Kind::BackupIncomplete, format!("{facts}. {} {remedy}", omissions.join(" ")));
-        Some(problem.with_facts(facts).with_remedy(remedy))
+        let problem = Problem::quoting(Kind::BackupIncomplete, format!("{facts}. {} {UNLESS_ACCEPTED}", omissions.join(" ")));
+        Some(problem.with_facts(facts).with_remedy(UNLESS_ACCEPTED))
+    }
+
+    pub(super) fn backups_at_risk(&self) -> Option<Problem> {
+        let risks = Some(&self.ledger()?.state.content.risks).filter(|risks| !risks.is_empty())?;
+        let facts = "The backups may not bring the database back";
+        Some(
+            Problem::quoting(Kind::BackupAtRisk, format!("{facts}. {} {UNLESS_ACCEPTED}", risks.join(" ")))
+                .with_facts(facts)
+                .with_remedy(UNLESS_ACCEPTED),
+        )
+    }
+
+    fn has_declared_backups(&self) -> bool {
+        self.ledger().is_some_and(|ledger| ledger.state.declared.is_some())
     }
 
     fn backup_steps(&self) -> impl Iterator<Item = (&String, &TaskRun)> {

@@ -103,5 +103,11 @@ fn health(set: &SetSummary, problems: &[Problem]) -> String {
     names.sort_unstable();
     names.dedup();
     let last_backup = set.ledger().and_then(|ledger| ledger.state.backups.get(BACKUP)?.succeeded);
-    json!({"health": word, "lastBackup": last_backup, "problems": names}).to_string()
+    let mut health = json!({"health": word, "lastBackup": last_backup, "problems": names});
+    // It is the value with which an annotation accepts the data. A database that is being restored needs no such decision.
+    let doubt = set.ledger().and_then(|ledger| ledger.state.doubt_id()).filter(|_| word == "critical");
+    if let (Some(id), Some(fields)) = (doubt, health.as_object_mut()) {
+        fields.insert("doubt".to_owned(), id.into());
+    }
+    health.to_string()
 }

@@ -37,7 +37,7 @@ impl SetSummary {
         all.extend(self.missing_pod());
         all.extend(self.vacant_role().map(|text| Problem::new(Kind::RoleVacant, text)));
         all.extend(self.failed_hooks().into_iter().chain(self.interrupted_tasks()));
-        all.extend(self.failed_backups().chain(self.incomplete_backup()));
+        all.extend(self.failed_backups().chain(self.incomplete_backup()).chain(self.backups_at_risk()));
         all.extend(self.pods.iter().filter_map(|pod| self.stuck(pod)).chain(self.out_of_services()));
         all.extend(self.forgotten_allowance().map(|text| Problem::new(Kind::DataChecksOff, text)));
         all.extend(self.outdated_cron_jobs().map(|text| Problem::new(Kind::CronJobsOutdated, text)));

@@ -2,6 +2,7 @@
 
 #![expect(clippy::indexing_slicing, reason = "a `Value` has null where there is nothing")]
 
+mod all_namespaces;
 #[expect(dead_code, reason = "the tests of backups use the rest")]
 #[path = "../cluster/backups/bucket.rs"]
 mod bucket;

@@ -2,6 +2,7 @@
 
 mod application;
 mod backups;
+mod declared;
 mod exchanges;
 mod first_commit;
 mod leaving;

@@ -1,6 +1,6 @@
 //! Databases whose files are damaged, and the remedies that `guardian status` prints for MySQL and MariaDB.
 
-mod databases;
+pub(crate) mod databases;
 mod remedies;
 mod restores;
 

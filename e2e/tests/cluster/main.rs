@@ -15,6 +15,7 @@ mod clients;
 mod connections;
 mod damage;
 mod data;
+mod declared;
 mod drills;
 mod engines;
 mod evictions;

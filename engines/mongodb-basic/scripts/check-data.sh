@@ -11,7 +11,7 @@ refuse_any_half_swapped
 folder=${GUARDIAN_FOLDER:-${MONGODB_DATA_DIR:-}}
 if [ -z "$folder" ] && [ -d /bitnami/mongodb ]; then folder=/bitnami/mongodb/data/db; fi
 # A configuration file may name any folder, so the usual one is no evidence.
-[ -n "$folder" ] || exit 0
+if [ -n "$folder" ] && would_start_beside_old_data "$folder"; then stop_for_old_data MongoDB "$folder"; fi
+{ [ -n "$folder" ] && is_database "$folder"; } || end_if_empty
 
-if would_start_beside_old_data "$folder"; then stop_for_old_data MongoDB "$folder"; fi
 exit 0

@@ -23,9 +23,15 @@ report_reserve() {
   folder=${data_directory:-.}
   measure_room "$folder" && [ ! -d "$reserve" ] && [ "$volume_mib" -gt 0 ] || return 0
   obstacle=$(why_never_a_reserve)
-  obstacle=${obstacle:-$(why_no_room_for_reserve)}
-  if [ -z "$obstacle" ]; then result="room for a reserve of $((3 * segment_mib)) MiB"; else result="no room for a reserve: $obstacle"; fi
-  echo "ok: The volume of $GUARDIAN_POD is $(((volume_mib - free_mib) * 100 / volume_mib)) % full, and has $result. [reserve]"
+  shortage=$(why_no_room_for_reserve)
+  if [ -n "$obstacle" ]; then
+    result=". The guardian keeps no spare file there for a full disk, because $obstacle"
+  elif [ -n "$shortage" ]; then
+    result=", and has no room for a reserve: $shortage"
+  else
+    result=", and has room for a reserve of $((3 * segment_mib)) MiB"
+  fi
+  echo "ok: The volume of $GUARDIAN_POD is $(((volume_mib - free_mib) * 100 / volume_mib)) % full$result. [reserve]"
 }
 
 # Ends the script if the hooks cannot log in, because nothing else can be tested then.

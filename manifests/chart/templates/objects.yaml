@@ -12,6 +12,9 @@ values change, so the two installations cannot differ by accident.
 {{- if .Values.monitoring.enabled }}
 {{- $files = concat $files (list "components/service-monitor/service-monitor.yaml" "monitoring/prometheus-rule.yaml") }}
 {{- end }}
+{{- if .Values.allNamespaces }}
+{{- $files = append $files "components/all-namespaces/all-namespaces.yaml" }}
+{{- end }}
 {{- if .Values.monitoring.agents }}
 {{- $files = append $files "components/agent-monitor/agent-monitor.yaml" }}
 {{- end }}

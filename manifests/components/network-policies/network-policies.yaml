@@ -25,7 +25,7 @@ metadata:
 spec:
   podSelector:
     matchExpressions:
-    - {key: app.kubernetes.io/name, operator: In, values: [guardian-certs, guardian-controller, guardian-webhook]}
+    - {key: app.kubernetes.io/name, operator: In, values: [guardian-certs, guardian-controller, guardian-scheduler, guardian-webhook]}
   policyTypes: [Ingress, Egress]
   ingress:
   - ports:

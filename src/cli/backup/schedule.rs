@@ -1,5 +1,6 @@
 //! `guardian backup schedule`: prints the manifests of the CronJobs that make and prove backups.
 
+use guardian_backup::timetable::Work;
 use guardian_ledger::backup_steps::{BACKUP, PROOF};
 use guardian_objects::Object;
 
@@ -14,6 +15,8 @@ use crate::plumbing::failure::Failure;
 /// Prints two CronJobs, their ServiceAccounts and permissions, an isolated namespace for the copy in which backups are restored, and a ConfigMap that tells the
 /// guardian when they are due. It changes nothing: apply the output, or commit it. With --snapshots, there is only a CronJob for proofs, because the policy has
 /// the schedule of snapshots. With --point-in-time, two more CronJobs store PostgreSQL's write-ahead log and base backups.
+///
+/// Use this if you want to own the manifests. The key `backup` of a policy has the guardian keep them.
 ///
 /// The CronJobs run in the namespace of the Secret. Choose one that is not enabled, so that the controller cannot reach the bucket's credentials.
 #[derive(Debug, clap::Args)]
@@ -60,8 +63,11 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
             }
             (None, None) => {}
         }
-        let first_steps =
-            schedule.archive.iter().map(|_| "base").chain([if schedule.backups.is_some() { BACKUP } else { PROOF }]);
+        let first_steps = schedule
+            .has(Work::Base)
+            .then_some(Work::Base.name())
+            .into_iter()
+            .chain([if schedule.has(Work::Backup) { BACKUP } else { PROOF }]);
         let command = |first| format!("kubectl create job -n {} --from=cronjob/{first} {first}-first", schedule.home);
         let commands = Vec::from_iter(first_steps.map(|step| command(schedule.name(step))));
         say!("After applying this, start the first run with: {}", commands.join(" && "));

@@ -4,9 +4,10 @@ use std::num::NonZeroU64;
 use std::time::Duration;
 
 use guardian_backup::loss::SHRINK_LIMIT;
-use guardian_backup::retention::Keep;
+use guardian_backup::timetable::ProofOptions;
 use guardian_ledger::backup_steps::{self, BACKUP, LOG, PROOF};
 use guardian_objects::quantity;
+use guardian_policy::{BACKUP_TIMEOUT, Keep};
 
 use crate::cli::flags::duration;
 use crate::cli::flags::target::{WithoutVolumes, new_name};
@@ -17,10 +18,6 @@ use crate::plumbing::cluster::{Cluster, ClusterTitle};
 /// The longest time that a flag takes, in hours.
 const YEAR: u64 = 8760;
 
-fn flag(name: &str, value: Option<impl ToString>) -> Option<String> {
-    value.map(|value| format!("--{name}={}", value.to_string()))
-}
-
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Bounds {
     /// How long a backup or a proof may take
@@ -28,19 +25,12 @@ pub(in crate::cli) struct Bounds {
     pub(in crate::cli) timeout: Duration,
     /// Report a loss of data if a backup has less than this share of the last one's size; 0 never does, as for a cache or a queue
     #[arg(long, value_name = "PERCENT", default_value_t = SHRINK_LIMIT, value_parser = clap::value_parser!(u8).range(..100))]
-    shrink_limit: u8,
+    pub(super) shrink_limit: u8,
 }
 
 impl Default for Bounds {
     fn default() -> Self {
-        Self { timeout: Duration::from_hours(6), shrink_limit: SHRINK_LIMIT }
-    }
-}
-
-impl Bounds {
-    pub(in crate::cli) fn flags(&self) -> Vec<String> {
-        let limit = flag("shrink-limit", Some(self.shrink_limit).filter(|limit| *limit != SHRINK_LIMIT));
-        [format!("--timeout={}s", self.timeout.as_secs())].into_iter().chain(limit).collect()
+        Self { timeout: BACKUP_TIMEOUT, shrink_limit: SHRINK_LIMIT }
     }
 }
 
@@ -85,8 +75,8 @@ impl RateLimit {
         Settings { rate_limit: self.rate_limit, ..step.settings() }
     }
 
-    pub(in crate::cli) fn flags(&self) -> Vec<String> {
-        Vec::from_iter(flag("rate-limit", self.rate_limit))
+    pub(super) fn bytes(&self) -> Option<u64> {
+        self.rate_limit.map(NonZeroU64::get)
     }
 }
 
@@ -141,6 +131,9 @@ pub(in crate::cli) struct ProofFlags {
     /// Has no effect here. A guardian whose copy would get the folders of the original refuses this flag
     #[arg(long = "own-folders", hide = true)]
     _own_folders: bool,
+    /// Run the copy in the namespace for all proofs of the database's namespace, as the scheduler's CronJobs do
+    #[arg(long, hide = true, conflicts_with_all = ["snapshots", "name"])]
+    shared_namespace: bool,
     #[command(flatten)]
     without: WithoutVolumes,
     /// Beginning of the names of the CronJobs and of the copy's namespace (default: NAMESPACE-SET)
@@ -158,7 +151,8 @@ impl ProofFlags {
     }
 
     pub(in crate::cli) fn proof(&self) -> Proof {
-        Proof {
+        Proof(ProofOptions {
+            shares_namespace: self.shared_namespace,
             of_snapshot: self.snapshots,
             max_age: self.max_age,
             keep: Keep { days: self.keep_days, daily: self.keep_daily, weekly: self.keep_weekly, monthly: self.keep_monthly },
@@ -168,23 +162,6 @@ impl ProofFlags {
             image: self.image.clone(),
             storage_class: self.proof_storage_class.clone(),
             without_volumes: self.without.volumes.clone(),
-        }
-    }
-
-    /// The flags of this proof for a CronJob, which may not read the installation's image.
-    pub(in crate::cli) fn flags(&self, image: &str) -> Vec<String> {
-        let flags = [
-            self.snapshots.then(|| "--snapshots".to_owned()),
-            flag("max-age", self.max_age.map(|age| format!("{}s", age.as_secs()))),
-            flag("keep-days", self.keep_days),
-            flag("keep-daily", self.keep_daily),
-            flag("keep-weekly", self.keep_weekly),
-            flag("keep-monthly", self.keep_monthly),
-            flag("point-in-time", self.point_in_time),
-            flag("proof-storage-class", self.proof_storage_class.as_ref()),
-            flag("name", self.name.as_ref()),
-            Some(if self.skip_isolation_test { "--skip-isolation-test".to_owned() } else { format!("--image={image}") }),
-        ];
-        flags.into_iter().flatten().chain(self.without.volumes.iter().map(|name| format!("--without-volume={name}"))).collect()
+        })
     }
 }

@@ -1,13 +1,13 @@
 //! The flags of the pods that run restic in the cluster.
 
-use guardian_backup::jobs::{self, Limits, Restic, Worker};
+use guardian_backup::jobs::{self, Limits, RESTIC_IMAGE, Restic, Worker};
 use guardian_backup::rights::Rights;
 use guardian_objects::quantity;
 use guardian_policy::Resource;
 
 use super::network::NetworkFlags;
 use crate::cli::output::print_manifests;
-use crate::ops::backup::remote;
+use crate::ops::backup::{definition, remote};
 use crate::plumbing::cluster::Cluster;
 use crate::plumbing::failure::Failure;
 
@@ -23,7 +23,7 @@ pub(in crate::cli) fn secret(text: &str) -> Result<Secret, String> {
 #[derive(Clone, Debug, clap::Args)]
 pub(in crate::cli) struct Pod {
     /// An image with restic 0.17 or newer
-    #[arg(long, value_name = "IMAGE", default_value = "restic/restic:0.18.1", value_parser = super::image_or_placeholder)]
+    #[arg(long, value_name = "IMAGE", default_value = RESTIC_IMAGE, value_parser = super::image_or_placeholder)]
     restic_image: String,
     /// The memory limit of the Job. restic needs more for a larger repository
     #[arg(long, value_name = "QUANTITY", value_parser = memory, default_value = "1Gi")]
@@ -50,17 +50,49 @@ fn cpu(text: &str) -> Result<u64, String> {
     quantity::parse(text, Resource::Cpu).filter(|cpu| *cpu > 0).ok_or_else(|| "write a quantity such as 500m or 2".to_owned())
 }
 
+/// How a Job reaches a repository.
+pub(super) struct Access {
+    pub(super) restic: Restic,
+    pub(super) limits: Limits,
+    pub(super) egress_ports: Option<Vec<u16>>,
+}
+
 impl Pod {
     pub(in crate::cli) const fn limits(&self) -> Limits {
         Limits { cpu: self.cpu, memory: self.memory }
     }
 
-    pub(in crate::cli) async fn restic(&self, cluster: &Cluster, (namespace, secret): &Secret) -> Restic {
-        let storage = match self.ephemeral_storage {
-            Some(bytes) => bytes,
-            None => remote::default_storage(cluster, namespace).await,
+    /// The definition of the repository, if there is one, takes the place of each flag that has its default.
+    pub(super) async fn access(
+        &self,
+        cluster: &Cluster,
+        (namespace, secret): &Secret,
+        network: &NetworkFlags,
+    ) -> Result<Access, Failure> {
+        let mut access = match definition::find(cluster, namespace, secret).await? {
+            Some(defined) => Access {
+                restic: defined.restic(&definition::cluster_id(cluster).await.unwrap_or_default()),
+                limits: defined.limits,
+                egress_ports: defined.settings.egress_ports,
+            },
+            None => {
+                let storage = remote::default_storage(cluster, namespace).await;
+                let restic = Restic { image: RESTIC_IMAGE.to_owned(), secret: secret.clone(), storage, placement: None };
+                Access { restic, limits: Limits::USUAL, egress_ports: None }
+            }
         };
-        Restic { image: self.restic_image.clone(), secret: secret.clone(), storage }
+        if self.restic_image != RESTIC_IMAGE {
+            access.restic.image.clone_from(&self.restic_image);
+        }
+        if self.cpu != Limits::USUAL.cpu {
+            access.limits.cpu = self.cpu;
+        }
+        if self.memory != Limits::USUAL.memory {
+            access.limits.memory = self.memory;
+        }
+        access.restic.storage = self.ephemeral_storage.unwrap_or(access.restic.storage);
+        access.egress_ports = network.egress_ports().or(access.egress_ports);
+        Ok(access)
     }
 }
 
@@ -89,15 +121,16 @@ impl AsJob {
         arguments: Vec<String>,
     ) -> Result<Option<Worker>, Failure> {
         let Some(secret) = &self.secret else { return Ok(None) };
+        let Access { restic, limits, egress_ports } = self.pod.access(cluster, secret, &self.network).await?;
         Ok(Some(Worker {
             namespace: secret.0.clone(),
             name: jobs::name(about, verb),
             image: cluster.image_or(self.image.as_deref()).await?,
-            restic: Some(self.pod.restic(cluster, secret).await),
-            limits: self.pod.limits(),
+            restic: Some(restic),
+            limits,
             arguments,
             switches: &[],
-            egress_ports: self.network.egress_ports(),
+            egress_ports,
         }))
     }
 }

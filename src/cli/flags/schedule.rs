@@ -4,24 +4,20 @@ pub(in crate::cli) mod moved;
 
 use std::time::Duration;
 
-use guardian_backup::jobs::{WEEKLY, daily_within};
+use guardian_backup::jobs::daily_within;
+use guardian_backup::timetable::{Archiving, Timetable, USUAL_HOURS};
 use guardian_ledger::backup_steps::{self, BACKUP};
 
 use super::backup::{Bounds, ClusterName, ProofFlags, RateLimit};
 use super::job::{self, Pod, Secret};
 use super::network::NetworkFlags;
-use super::target::{self, new_name};
-use crate::ops::backup::schedule::{self, Entry, Schedule};
+use super::target::new_name;
+use crate::ops::backup::remote;
+use crate::ops::backup::schedule::{self, Schedule};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::set::Set;
 
 const UTC: &str = "UTC";
-/// The minutes between two runs that store the write-ahead log. A run has the fifth minute to start and to end.
-const LOG_INTERVAL: u64 = 4;
-/// How long such a run may take, and so keep the next ones from starting.
-const LOG_TIMEOUT: Duration = Duration::from_mins(15);
-/// When a run looks whether a base backup is due, as after a gap in the log.
-const LOOK_FOR_BASE: &str = "*/10 * * * *";
 
 fn minutes(text: &str) -> Result<u64, String> {
     let seconds = guardian_policy::duration(text)
@@ -93,74 +89,57 @@ impl ScheduleFlags {
 
     /// Fails for a time or a time zone that cannot be read.
     pub(in crate::cli) fn check(&self) -> Result<(), Failure> {
-        self.expectations(&self.times("")).map(drop).map_err(Failure::usage)
+        let check = |cron| backup_steps::schedule(&format!("{cron} {}", self.time_zone)).map(drop);
+        self.times("").into_iter().flatten().try_for_each(check).map_err(Failure::usage)
     }
 
     /// The cron expressions of the backups and of the proofs, if they are wanted.
     fn times(&self, name: &str) -> [Option<String>; 2] {
         let at = |named: &Option<String>, hour| named.clone().unwrap_or_else(|| daily_within(hour, name));
-        [self.secret.is_some().then(|| at(&self.backup_at, 3)), (!self.no_proof).then(|| at(&self.prove_at, 5))]
-    }
-
-    /// The flags with which both CronJobs record these times.
-    fn expectations(&self, times: &[Option<String>; 2]) -> Result<Vec<String>, String> {
-        let wanted = ["backups", "proofs"].into_iter().zip(times).filter_map(|(what, cron)| Some((what, cron.as_ref()?)));
-        wanted
-            .map(|(what, cron)| Ok(format!("--expect-{what}={}", backup_steps::schedule(&format!("{cron} {}", self.time_zone))?)))
-            .collect()
-    }
-
-    /// A run of the log that hangs, or whose pod never starts, would keep the next ones from starting, so it has a shorter timeout than the other steps.
-    fn archive(&self, set: &Set, backups: &str) -> [Entry; 2] {
-        let (cron, zone) = (format!("*/{} * * * *", self.log_interval.unwrap_or(LOG_INTERVAL)), &self.time_zone);
-        let arguments = |verb: &str, own: Vec<String>| {
-            let expected = vec![format!("--expect-log={cron} {zone}")];
-            [vec!["backup".to_owned(), verb.to_owned()], target::arguments(set), expected, own].concat()
-        };
-        let switches: &[&str] = if self.daily_base_backups { &[] } else { &[WEEKLY] };
-        let base = [self.bounds.flags(), vec![format!("--if-due={backups} {zone}")], self.rate_limit.flags()].concat();
-        let timeout = self.log_timeout.unwrap_or(LOG_TIMEOUT);
-        let log = arguments("log", vec![format!("--timeout={}s", timeout.as_secs())]);
-        [
-            Entry { cron: cron.clone(), arguments: log, switches: &[], deadline: timeout + Duration::from_mins(1) },
-            Entry {
-                cron: LOOK_FOR_BASE.to_owned(),
-                arguments: arguments("base", base),
-                switches,
-                deadline: 2 * self.bounds.timeout,
-            },
-        ]
+        let [of_backups, of_proofs] = USUAL_HOURS;
+        [self.secret.is_some().then(|| at(&self.backup_at, of_backups)), (!self.no_proof).then(|| at(&self.prove_at, of_proofs))]
     }
 
     pub(in crate::cli) async fn schedule(&self, set: &Set) -> Result<Schedule, Failure> {
         let stem = schedule::stem(set, self.proof.name.as_deref());
         let too_long = |_| Failure::usage(format!("{stem}-{BACKUP} cannot be the name of a CronJob: choose a short --name"));
         new_name(&format!("{stem}-{BACKUP}")).map_err(too_long)?;
-        let (image, times) = (set.image(self.proof.image.as_deref()).await?, self.times(&set.full_name()));
-        let shared = [target::arguments(set), self.bounds.flags(), self.expectations(&times)?].concat();
-        let entry = |cron, verb: &str, own: Vec<String>| Entry {
-            cron,
-            arguments: [vec!["backup".to_owned(), verb.to_owned()], shared.clone(), own].concat(),
-            switches: &[],
-            deadline: 2 * self.bounds.timeout,
+        self.check()?;
+        let image = set.image(self.proof.image.as_deref()).await?;
+        let [backup_at, prove_at] = self.times(&set.full_name());
+        let proof = self.proof.proof();
+        let usual = Archiving::default();
+        let timetable = Timetable {
+            original: remote::original(set),
+            backup_at,
+            prove_at,
+            time_zone: &self.time_zone,
+            timeout: self.bounds.timeout,
+            shrink_limit: self.bounds.shrink_limit,
+            rate_limit: self.rate_limit.bytes(),
+            cluster_name: self.cluster_name.of(&set.cluster),
+            proof: &proof,
+            archiving: Archiving {
+                interval: self.log_interval.unwrap_or(usual.interval),
+                timeout: self.log_timeout.unwrap_or(usual.timeout),
+                has_daily_bases: self.daily_base_backups,
+            },
+            image: &image,
         };
-        let cluster_name = Vec::from_iter(self.cluster_name.of(&set.cluster).map(|name| format!("--cluster-name={name}")));
-        let [backups, proofs] = times;
-        let archive = self.proof.point_in_time.and(backups.as_deref()).map(|backups| self.archive(set, backups));
-        let restic = match &self.secret {
-            Some(secret) => Some(self.pod.restic(&set.cluster, secret).await),
+        let entries = timetable.entries();
+        let access = match &self.secret {
+            Some(secret) => Some(self.pod.access(&set.cluster, secret, &self.network).await?),
             None => None,
         };
         Ok(Schedule {
             home: self.secret.as_ref().map_or(&set.namespace, |(namespace, _)| namespace).clone(),
             stem,
-            restic,
-            egress_ports: self.network.egress_ports(),
-            limits: self.pod.limits(),
+            egress_ports: access.as_ref().map_or_else(|| self.network.egress_ports(), |access| access.egress_ports.clone()),
+            limits: access.as_ref().map_or_else(|| self.pod.limits(), |access| access.limits),
+            restic: access.map(|access| access.restic),
             time_zone: self.time_zone.clone(),
-            backups: backups.map(|cron| entry(cron, "create", [cluster_name, self.rate_limit.flags()].concat())),
-            proofs: proofs.map(|cron| (entry(cron, "prove", self.proof.flags(&image)), self.proof.proof())),
-            archive,
+            entries,
+            proof,
             image,
         })
     }
@@ -169,7 +148,7 @@ impl ScheduleFlags {
 #[cfg(test)]
 mod tests {
     use clap::{Args as _, FromArgMatches as _};
-    use guardian_backup::jobs::{Limits, Restic, Worker};
+    use guardian_backup::jobs::{Limits, Restic, WEEKLY, Worker};
     use guardian_backup::rescheduling;
 
     use super::*;
@@ -177,7 +156,8 @@ mod tests {
     #[test]
     fn the_flags_that_are_read_from_cron_jobs_are_accepted() {
         let cron_job = |cron: &str, words: &str| {
-            let restic = Some(Restic { image: "restic:1".to_owned(), secret: "restic".to_owned(), storage: 3 << 30 });
+            let restic =
+                Some(Restic { image: "restic:1".to_owned(), secret: "restic".to_owned(), storage: 3 << 30, placement: None });
             let arguments =
                 words.replace("SET", "db --namespace=shop --installation=own").split(' ').map(str::to_owned).collect();
             let worker = Worker {
@@ -190,13 +170,18 @@ mod tests {
                 switches: if cron == "weekly" { &[WEEKLY] } else { &[] },
                 egress_ports: Some(vec![9000, 22]),
             };
-            guardian_objects::CronJob::from_json(serde_json::json!(worker.cron_job(cron, "Asia/Tokyo", 0, LOG_TIMEOUT)))
+            guardian_objects::CronJob::from_json(serde_json::json!(worker.cron_job(
+                cron,
+                "Asia/Tokyo",
+                0,
+                Duration::from_mins(15)
+            )))
         };
         let all = [
             cron_job("1 2 * * *", "backup create SET --timeout=99s --expect-backups=x --cluster-name=east --rate-limit=2000000"),
             cron_job("3 4 * * *", "backup prove SET --timeout=99s --keep-days=9 --point-in-time=30 --name=own --image=i"),
             cron_job("*/7 * * * *", "backup log SET --timeout=600s"),
-            cron_job(LOOK_FOR_BASE, "backup base SET --timeout=99s --if-due=x"),
+            cron_job("*/10 * * * *", "backup base SET --timeout=99s --if-due=x"),
         ];
         assert!(all.iter().all(|one| rescheduling::is_for(one, "shop", "db") && !rescheduling::is_for(one, "other", "db")));
         let words = [String::new()].into_iter().chain(rescheduling::flags(&all));
@@ -208,7 +193,7 @@ mod tests {
             (Some(7), Some(Duration::from_mins(10)), 99)
         );
         assert_eq!((read.proof.point_in_time, read.proof.name, read.pod.limits()), (Some(30), None, Limits::SMALL));
-        assert_eq!((read.daily_base_backups, read.rate_limit.flags().concat().as_str()), (true, "--rate-limit=2000000"));
+        assert_eq!((read.daily_base_backups, read.rate_limit.bytes()), (true, Some(2_000_000)));
         assert_eq!(read.network.egress_ports(), Some(vec![9000, 22]));
         assert!(rescheduling::flags(&all).contains(&"--ephemeral-storage=3Gi".to_owned()));
         let weekly = cron_job("weekly", "backup base SET --if-due=x");

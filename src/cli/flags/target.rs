@@ -1,6 +1,7 @@
 //! The flags that name one StatefulSet in a cluster.
 
 use super::set_name;
+use crate::ops::backup::remote;
 use crate::plumbing::connection::Connection;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::set::Set;
@@ -39,7 +40,7 @@ pub(in crate::cli) struct WithoutVolumes {
 
 /// The arguments with which another `guardian` process means this StatefulSet.
 pub(in crate::cli) fn arguments(set: &Set) -> Vec<String> {
-    vec![set.name().to_owned(), format!("--namespace={}", set.namespace), format!("--installation={}", set.cluster.installation)]
+    remote::original(set).arguments()
 }
 
 /// Checks a name that a StatefulSet, its pods and its Service can have, and a CronJob too.

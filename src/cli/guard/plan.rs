@@ -31,6 +31,13 @@ pub(super) fn show(Plan { named, members, backups, is_enabled }: &Plan, advice_f
     if let Some(obstacle) = recognise(&named.object, &[]).ok().and_then(|found| found.backup_obstacle()) {
         say!("Warning: {obstacle}");
     }
+    for (member, plan) in members.iter().filter_map(|member| Some((member, member.policy.backup.as_ref()?))) {
+        let name = member.set.name();
+        anstream::println!(
+            "  - Back up {name} into the repository {}. The first backup and its proof start by themselves.",
+            plan.repository
+        );
+    }
     if let Some(backups) = backups {
         show_backups(backups);
     }

@@ -53,7 +53,7 @@ pub(super) fn badge(tone: Tone, word: &str) -> Html {
     html! { span class={ "badge " (tone.class()) } { (mark(tone)) (word) } }
 }
 
-/// The state of a StatefulSet.
+/// The state of a StatefulSet, and whether none of its pods is ready.
 pub(super) fn state(set: &SetSummary) -> Html {
     let tone = match set.guard.state {
         State::Guarded | State::InPlace => Tone::Good,
@@ -61,7 +61,10 @@ pub(super) fn state(set: &SetSummary) -> Html {
         State::NotApplicable | State::Unreadable => Tone::Bad,
         State::NotEnabled | State::NoPolicy => Tone::Idle,
     };
-    badge(tone, &format!("{:?}", set.guard.state))
+    let is_down = set.object.replicas() > 0 && set.object.ready_replicas() == 0;
+    // A green badge alone would say that all is well.
+    let tone = if is_down && tone == Tone::Good { Tone::Idle } else { tone };
+    html! { @if is_down { (badge(Tone::Bad, "Down")) } (badge(tone, &format!("{:?}", set.guard.state))) }
 }
 
 /// The kind of a problem, in the tone of its severity.

@@ -4,6 +4,7 @@ use guardian_backup::contents::{Contents, Scanner};
 use guardian_backup::dump_source::Choice;
 use guardian_backup::inventory::Inventory;
 use guardian_backup::stored::{self, DUMP_FILE};
+use guardian_ledger::Fingerprint;
 use guardian_lifecycle::command::Command;
 use guardian_objects::names;
 use tokio_util::io::InspectWriter;
@@ -50,7 +51,7 @@ impl Maker<'_> {
         };
         let mut data = fingerprint(&self.runner.set).await?;
         data.identity = before.as_ref().ok().and_then(|inventory| inventory.identity.clone());
-        let tags = stored::tags(&data, self.cluster);
+        let tags = self.tags(&data).await?;
         let stored = self.restic.store(self.host, &tags, DUMP_FILE, async |sink, stop| {
             let mut scanner = Scanner::default();
             let mut scanned = InspectWriter::new(sink, |piece: &[u8]| scanner.take(piece));
@@ -88,7 +89,7 @@ impl Maker<'_> {
 
     /// Each pod has a part of the data, so nothing is compared.
     async fn in_each_pod(&self, pods: &[u32]) -> Result<(String, Inventory), NoDump> {
-        let tags = stored::tags(&fingerprint(&self.runner.set).await?, self.cluster);
+        let tags = self.tags(&fingerprint(&self.runner.set).await?).await?;
         let stored = self.restic.store(self.host, &tags, DUMP_FILE, async |sink, stop| {
             let mut inventory = Inventory::default();
             for ordinal in pods {
@@ -97,6 +98,12 @@ impl Maker<'_> {
             Ok(inventory)
         });
         stored.await
+    }
+
+    async fn tags(&self, data: &Fingerprint) -> Result<Vec<String>, Failure> {
+        let state = self.runner.set.ledger().await?.state;
+        let restored_from = state.content.restored_from.as_deref().filter(|_| state.data.loss.is_none());
+        Ok(stored::tags(data, self.cluster, restored_from))
     }
 
     async fn inventory_in(&self, ordinal: u32) -> Result<Inventory, Failure> {

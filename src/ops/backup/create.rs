@@ -20,7 +20,7 @@ use super::attempt::Maker;
 use super::no_dump::NoDump;
 use super::restic::Restic;
 use super::step::{Settings, unless_stopped};
-use super::{damage, dump, maintain, source, task};
+use super::{damage, dump, maintain, risks, source, task};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::now;
 use crate::plumbing::runner::{Runner, refused};
@@ -123,7 +123,9 @@ async fn review(
         }
         _ => None,
     };
+    let risks = risks::find(runner, all).await?;
     let noted = set.note(|ledger| {
+        ledger.state.content.note_risks(&risks, &runner.policy.accepted_omissions);
         loss::review(&mut ledger.state.content, all, set.uid(), settings.shrink_limit);
         if let Some(omissions) = omissions {
             ledger.state.content.note_omissions(omissions, &runner.policy.accepted_omissions);

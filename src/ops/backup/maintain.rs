@@ -1,10 +1,11 @@
 //! Checks the repository, and deletes expired backups. Each is a step of its own in the ledger, so that its failure is reported.
 
 use guardian_backup::loss::review;
-use guardian_backup::retention::{self, Keep};
+use guardian_backup::retention;
 use guardian_backup::stored::{Backup, Hosts};
 use guardian_ledger::backup_steps::{CHECK, RETENTION};
 use guardian_objects::quantity::counted;
+use guardian_policy::Keep;
 
 use super::restic::Restic;
 use super::step::Settings;

@@ -1,14 +1,14 @@
 //! One proof: restores the newest backup or snapshot into an isolated copy, and checks it.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::ops::Deref;
 
 use guardian_backup::copy::{Destination, OTHER_CLASS_FOR_PROOFS, Plan, Purpose, Request, Snapshot};
 use guardian_backup::loss::review;
-use guardian_backup::retention::Keep;
 use guardian_backup::stored::{self, Backup, Hosts, Note};
+use guardian_backup::timetable::ProofOptions;
 use guardian_ledger::backup_steps::{self, BACKUP, PROOF, REPLAY};
-use guardian_objects::names;
+use guardian_objects::{Object, names};
 use guardian_policy::Policy;
 use guardian_policy::tasks::{LOAD, VERIFY};
 use jiff::Timestamp;
@@ -27,24 +27,19 @@ use crate::plumbing::runner::Runner;
 use crate::plumbing::set::Set;
 use crate::plumbing::{copy, isolation, now};
 
-/// What is proven, and where.
+/// The statistics of a server may not count new rows yet, so a larger dump is proven all the same.
+const EMPTY_DUMP: u64 = 1 << 20;
+
+/// A proof that can run.
 #[derive(Clone, Debug)]
-pub(crate) struct Proof {
-    /// Whether it is a volume snapshot instead of a backup.
-    pub(crate) of_snapshot: bool,
-    pub(crate) max_age: Option<Duration>,
-    pub(crate) keep: Keep,
-    /// For how many days any moment can be restored, if the write-ahead log is archived.
-    pub(crate) point_in_time: Option<u16>,
-    pub(crate) tests_isolation: bool,
-    /// What replaces `NAMESPACE-SET` in the name of the copy's namespace.
-    pub(crate) stem: Option<String>,
-    /// The guardian's image, if it is not that of the installation.
-    pub(crate) image: Option<String>,
-    /// The StorageClass of the copy's volumes, if it is not that of the original.
-    pub(crate) storage_class: Option<String>,
-    /// The volumes in whose place the copy gets empty directories.
-    pub(crate) without_volumes: Vec<String>,
+pub(crate) struct Proof(pub(crate) ProofOptions);
+
+impl Deref for Proof {
+    type Target = ProofOptions;
+
+    fn deref(&self) -> &ProofOptions {
+        &self.0
+    }
 }
 
 impl Proof {
@@ -67,7 +62,7 @@ impl Proof {
             let result = self.prove_backup(&original.policy, &site, settings, &restic).await;
             // Known damage is reported already, and needs a repair before any check.
             needs_check = restic.has_failed_to_read.get() && result.as_ref().is_err_and(|error| !damage::has_caused(error));
-            let (backup, summary) = result?;
+            let (backup, summary) = result.map_err(|error| self.with_advice_for_policy(error))?;
             Ok(format!("{} restores: {summary}", proven.insert(backup)))
         });
         let ended = ended.await.map(|summary| report(&summary));
@@ -96,7 +91,26 @@ impl Proof {
     }
 
     pub(super) fn site<'s>(&self, set: &'s Set) -> ProofSite<'s> {
-        if self.of_snapshot { ProofSite::for_snapshots(set) } else { ProofSite::for_backups(set, self.stem.as_deref()) }
+        if self.of_snapshot {
+            ProofSite::for_snapshots(set)
+        } else if self.shares_namespace {
+            ProofSite::shared(set)
+        } else {
+            ProofSite::for_backups(set, self.stem.as_deref())
+        }
+    }
+
+    /// Names the keys of a policy and of its repository in the place of the flags that their users do not have.
+    fn with_advice_for_policy(&self, error: Failure) -> Failure {
+        if !self.shares_namespace {
+            return error;
+        }
+        let keys = [
+            ("add --skip-isolation-test", "an administrator can set `proofs.skipIsolationTest` in the repository's definition"),
+            ("--proof-storage-class", "`proofs.storageClass` of the repository's definition"),
+            ("--without-volume", "`backup.withoutVolumes`:"),
+        ];
+        damage::quoting(&error, keys.into_iter().fold(error.to_string(), |text, (flag, key)| text.replace(flag, key)))
     }
 
     /// Plans the copy, and fails for what would fail every proof. A snapshot without volumes is enough to find that out.
@@ -187,8 +201,35 @@ impl Proof {
         if self.tests_isolation {
             test = Some(isolation::init_container(site.original, &site.original.image(self.image.as_deref()).await?).await?);
         }
-        Runner::of(site.install(self.plan(policy, site, snapshot, test).await?.objects, settings.timeout).await?).await
+        let plan = self.plan(policy, site, snapshot, test).await?;
+        if self.shares_namespace {
+            self.refuse_retained_volumes(site.original, &plan.objects).await?;
+            site.isolate(plan.network_policy).await?;
+        }
+        Runner::of(site.install(plan.objects, settings.timeout).await?).await
     }
+
+    /// Kubernetes would keep the disks of each proof, with the real data on them.
+    pub(super) async fn refuse_retained_volumes(&self, set: &Set, objects: &[Object]) -> Result<(), Failure> {
+        if self.storage_class.is_some() {
+            return Ok(());
+        }
+        let cluster = copy::storage_classes(&set.cluster).await;
+        let Some(class) = objects.iter().flat_map(|object| cluster.retaining(object)).next() else { return Ok(()) };
+        Err(format!(
+            "StorageClass {class} has `reclaimPolicy: Retain`, so each proof would leave its disks behind, with a copy of the data. Name a class \
+             with `Delete` in --proof-storage-class. If you delete those disks yourself, name {class} there"
+        )
+        .into())
+    }
+}
+
+/// Whether the newest backup is that of a database without rows, which no proof can tell from a failed dump.
+pub(crate) async fn is_newest_backup_empty(set: &Set) -> Result<bool, Failure> {
+    let restic = Restic::default();
+    let backups = restic.list(&Hosts::of(&set.full_name())).await?;
+    let Some(newest) = stored::newest(&backups, set.uid()) else { return Ok(false) };
+    Ok(newest.data.bytes < EMPTY_DUMP && !restic.inventory(newest).await?.has_rows())
 }
 
 /// This message is shown in the status of the original, whose pods may have the same names as those of the copy.

@@ -28,10 +28,10 @@ pub(crate) fn original(set: &Set) -> Original<'_> {
     Original { namespace: &set.namespace, set: set.name(), installation: &set.cluster.installation }
 }
 
-/// The Job, after its ServiceAccount, its Roles and its NetworkPolicy.
+/// The Job, after its permissions and its NetworkPolicy.
 pub(crate) fn manifests(worker: &Worker, rights: &Rights) -> Vec<Object> {
     let network = Vec::from_iter(worker.network_policy().map(Object::from));
-    [rights.manifests(&worker.namespace, &worker.name), network, vec![Object::from_json(json!(worker.job()))]].concat()
+    [worker.permissions(rights), network, vec![Object::from_json(json!(worker.job()))]].concat()
 }
 
 /// What is wrong with running this pod in its namespace, as far as the caller may find out.

@@ -11,6 +11,7 @@ mod process;
 pub(crate) mod relay;
 
 use std::cell::Cell;
+use std::env;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -18,7 +19,9 @@ use guardian_backup::damage::{self, Finding};
 use guardian_backup::inventory::Inventory;
 use guardian_backup::postgres::{self, Archive};
 use guardian_backup::repository::Omission;
-use guardian_backup::stored::{self, Backup, DUMP_FILE, Hosts, NOTE_FILE, Note, Snapshot};
+use guardian_backup::stored::{
+    self, Backup, CLUSTER_VARIABLE, DUMP_FILE, Hosts, NOTE_FILE, Note, SOURCE_VARIABLE, Snapshot, Source,
+};
 use process::{Problem, ResticError};
 use relay::Relay;
 use serde_json::Value;
@@ -70,6 +73,18 @@ impl Restic {
         Ok(restic)
     }
 
+    /// Creates the repository that the environment names, unless it exists. Returns whether it is new.
+    pub(crate) async fn init(&self) -> Result<bool, Failure> {
+        match self.run(&["cat", "config", "--no-lock"], &mut io::sink(), &self.stop).await {
+            Ok(()) => return Ok(false),
+            Err(ResticError { problem: Problem::NoRepository, .. }) => {}
+            // restic reports a missing bucket as an ordinary failure. It never creates a repository over another one.
+            Err(error) => say!("The repository cannot be opened: {error}"),
+        }
+        self.run(&["init", "--quiet"], &mut io::sink(), &self.stop).await?;
+        Ok(true)
+    }
+
     /// The backups of a StatefulSet, oldest first.
     pub(crate) async fn list(&self, hosts: &Hosts) -> Result<Vec<Backup>, Failure> {
         Ok(stored::backups(&self.snapshots(&hosts.all()).await?, hosts))
@@ -104,6 +119,9 @@ impl Restic {
         let mut all: Vec<Snapshot> =
             serde_json::from_slice(&output).map_err(|error| format!("cannot read the output of `restic snapshots`: {error}"))?;
         self.is_damaged.set(self.is_damaged.get().max(Some(damage::mark(&mut all))));
+        if let Some(source) = source() {
+            all.retain(|snapshot| source.sees(snapshot));
+        }
         Ok(all)
     }
 
@@ -132,7 +150,8 @@ impl Restic {
         write: impl AsyncFnOnce(&mut UnixStream, &CancellationToken) -> Result<T, NoDump>,
     ) -> Result<(String, T), NoDump> {
         let (relay, stop, mut output) = (Relay::new()?, self.stop.child_token(), Vec::new());
-        let (tags, command) = (tags.join(","), relay.command()?);
+        let tags = Vec::from_iter(tags.iter().cloned().chain(source().iter().flat_map(Source::tags))).join(",");
+        let command = relay.command()?;
         let flags = ["backup", "--quiet", "--json", "--force", "--host", host, "--tag", &tags, "--stdin-filename", file];
         let arguments: Vec<&str> =
             flags.into_iter().chain(["--stdin-from-command", "--"]).chain(command.iter().map(String::as_str)).collect();
@@ -317,6 +336,11 @@ impl Restic {
     ) -> Result<(), ResticError> {
         process::run(self.local.as_deref(), arguments, output, stop).await
     }
+}
+
+/// The source that the definition of the repository has given this Job.
+pub(super) fn source() -> Option<Source> {
+    Some(Source { name: env::var(SOURCE_VARIABLE).ok()?, cluster: env::var(CLUSTER_VARIABLE).unwrap_or_default() })
 }
 
 /// Whether restic has failed because stored data is missing or wrong.

@@ -211,7 +211,12 @@ impl Request {
         let (summary, identity) = loader.check(inventory).await.map_err(|error| format!("{backup} is loaded, but {error}"))?;
         if self.scope.database.is_none() {
             let restored = Fingerprint { bytes: backup.data.bytes, identity, ..fingerprint(set).await? };
-            set.note(|ledger| ledger.state.accept_restored(restored.clone())).await?;
+            let restored_from = self.of.is_none().then_some(&backup.data.installation);
+            set.note(|ledger| {
+                ledger.state.accept_restored(restored.clone());
+                ledger.state.content.restored_from = restored_from.cloned();
+            })
+            .await?;
         }
         Ok(summary)
     }

@@ -1,14 +1,13 @@
 //! The manifests of the CronJobs that make and prove backups.
 
-use std::time::Duration;
-
 use guardian_backup::copy::earlier_proofs::Proven;
 use guardian_backup::copy::{Snapshot, secrets};
 use guardian_backup::jobs::{Limits, Restic, Worker};
 use guardian_backup::rescheduling;
 use guardian_backup::rights::{ProofCopy, Rights};
-use guardian_ledger::announcement::{self, Announcement};
-use guardian_ledger::backup_steps::{self, BACKUP, LOG, PROOF};
+use guardian_backup::timetable::{self, Entry, Work};
+use guardian_ledger::announcement;
+use guardian_ledger::backup_steps::{BACKUP, PROOF};
 use guardian_objects::{CronJob, Object, entries, metadata, names};
 use guardian_policy::Policy;
 use guardian_policy::tasks::DUMP;
@@ -17,7 +16,7 @@ use kube::{Api, ResourceExt as _};
 use serde_json::json;
 
 use super::prove::Proof;
-use super::site::{PROOF_OF, ProofSite};
+use super::site::ProofSite;
 use super::{postgres, remote, task};
 use crate::plumbing::cluster::{Cluster, call};
 use crate::plumbing::copy::storage_classes;
@@ -28,18 +27,6 @@ use crate::plumbing::schedules;
 use crate::plumbing::set::Set;
 
 const POD_SECURITY: &str = "pod-security.kubernetes.io/enforce";
-/// How often a failed backup is tried again, as when the bucket was away. A proof is tried again once.
-const RETRIES: i32 = 3;
-
-/// When a CronJob runs, and the arguments of its `guardian`.
-#[derive(Clone)]
-pub(crate) struct Entry {
-    pub(crate) cron: String,
-    pub(crate) arguments: Vec<String>,
-    pub(crate) switches: &'static [&'static str],
-    /// After this time, Kubernetes ends a Job, also one whose pod has never started.
-    pub(crate) deadline: Duration,
-}
 
 /// The CronJobs of one StatefulSet.
 pub(crate) struct Schedule {
@@ -53,10 +40,8 @@ pub(crate) struct Schedule {
     /// With a NetworkPolicy for the Jobs: the further ports that it allows.
     pub(crate) egress_ports: Option<Vec<u16>>,
     pub(crate) time_zone: String,
-    pub(crate) backups: Option<Entry>,
-    pub(crate) proofs: Option<(Entry, Proof)>,
-    /// The runs that store the write-ahead log, and those that make a base backup if one is due.
-    pub(crate) archive: Option<[Entry; 2]>,
+    pub(crate) entries: Vec<Entry>,
+    pub(crate) proof: Proof,
 }
 
 /// The beginning of the names of a StatefulSet's CronJobs, and of the namespace for its proofs.
@@ -95,45 +80,50 @@ impl Schedule {
     /// What would fail every backup or proof is refused here already.
     pub(crate) async fn manifests(&self, set: &Set, policy: &Policy) -> Result<Vec<Object>, Failure> {
         let mut all = Vec::from_iter(self.worker("jobs", Vec::new()).network_policy().map(Object::from));
-        let mut announcement = Announcement { generation: backup_steps::generation(), ..Announcement::default() };
-        let mut add = |name: &str, step: Option<&str>, entry: &Entry, rights: Rights, retries| {
-            let worker = Worker { switches: entry.switches, ..self.worker(name, entry.arguments.clone()) };
-            announcement.schedules.extend(step.map(|step| (step.to_owned(), format!("{} {}", entry.cron, self.time_zone))));
-            let cron_job = worker.cron_job(&entry.cron, &self.time_zone, retries, entry.deadline);
-            let mut objects = rights.manifests(&self.home, &worker.name);
-            objects.push(Object::from_json(json!(cron_job)));
-            objects
-        };
-        if let Some(entry) = &self.backups {
-            task::own(policy, DUMP)?;
-            all.extend(add(BACKUP, Some(BACKUP), entry, Rights::of_backup(remote::original(set)), RETRIES));
-        }
-        if let Some([log, base]) = &self.archive {
-            postgres::server::check(&Runner::of(set.clone()).await?).await?;
-            // Their next run is sooner than a retry would be useful.
-            all.extend(add("log", Some(LOG), log, Rights::of_backup(remote::original(set)), 0));
-            all.extend(add("base", None, base, Rights::of_backup(remote::original(set)), 0));
-        }
-        if let Some((entry, proof)) = &self.proofs {
-            refuse_second_proof(set, proof).await?;
-            let site = proof.site(set);
-            let secrets = Vec::from_iter(secrets(&set.object));
-            all.extend(site_manifests(&site, policy, proof).await?);
-            if site.is_beside_original() {
-                say!(
-                    "Warning: the proof may create StatefulSets in {}, so its ServiceAccount can mount every Secret there",
-                    site.namespace
-                );
+        for entry in &self.entries {
+            let mut entry = entry.clone();
+            let mut rights = Rights::of_backup(remote::original(set));
+            match entry.work {
+                Work::Backup => drop(task::own(policy, DUMP)?),
+                Work::Log => postgres::server::check(&Runner::of(set.clone()).await?).await?,
+                Work::Base => {}
+                Work::Proof => {
+                    let site = self.proof.site(set);
+                    refuse_second_proof(set, &self.proof).await?;
+                    all.extend(site_manifests(&site, policy, &self.proof).await?);
+                    rights = self.rights_of_proof(&site);
+                    entry = barred_to_earlier_versions(set, &entry).await;
+                }
             }
-            let copy = ProofCopy { namespace: &site.namespace, set: &site.set, owner: &site.name(), secrets: &secrets };
-            let rights = Rights::of_proof(remote::original(set), copy);
-            let rights = if proof.point_in_time.is_some() { rights.with_replay(&site.namespace, &site.name()) } else { rights };
-            all.extend(add(PROOF, Some(PROOF), &barred_to_earlier_versions(set, entry).await, rights, 1));
+            let worker = Worker { switches: entry.switches, ..self.worker(entry.work.name(), entry.arguments) };
+            all.extend(worker.permissions(&rights));
+            all.push(Object::from_json(json!(worker.cron_job(
+                &entry.cron,
+                &self.time_zone,
+                entry.work.retries(),
+                entry.deadline
+            ))));
         }
-        all.push(announcement.manifest(&set.namespace, set.name()));
+        all.push(timetable::announcement(&self.entries, &self.time_zone).manifest(&set.namespace, set.name()));
         let warnings = remote::warnings(&set.cluster, &self.worker(BACKUP, Vec::new())).await;
         warnings.iter().for_each(|warning| say!("Warning: {warning}"));
         Ok(all)
+    }
+
+    fn rights_of_proof(&self, site: &ProofSite<'_>) -> Rights {
+        let namespace = &site.namespace;
+        if site.is_beside_original() {
+            say!("Warning: the proof may create StatefulSets in {namespace}, so its ServiceAccount can mount every Secret there");
+        }
+        let secrets = Vec::from_iter(secrets(&site.original.object));
+        let copy = ProofCopy { namespace, set: &site.set, owner: &site.name(), secrets: &secrets };
+        let rights = Rights::of_proof(remote::original(site.original), copy);
+        if self.proof.point_in_time.is_some() { rights.with_replay(namespace, &site.name()) } else { rights }
+    }
+
+    /// Whether one of its CronJobs does this.
+    pub(crate) fn has(&self, work: Work) -> bool {
+        self.entries.iter().any(|entry| entry.work == work)
     }
 
     /// The name of the CronJob of a step.
@@ -169,22 +159,9 @@ async fn barred_to_earlier_versions(set: &Set, proof: &Entry) -> Entry {
 async fn site_manifests(site: &ProofSite<'_>, policy: &Policy, proof: &Proof) -> Result<Vec<Object>, Failure> {
     let without = if proof.of_snapshot { "" } else { "\nWith --no-proof, backups are made but not proven." };
     let copy = proof.plan(policy, site, &Snapshot::default(), None).await.map_err(|error| format!("{error}{without}"))?;
-    if proof.storage_class.is_none() {
-        refuse_retained_volumes(site.original, &copy.objects).await?;
-    }
+    proof.refuse_retained_volumes(site.original, &copy.objects).await?;
     let namespace = if site.is_beside_original() { Vec::new() } else { namespace_for_copies(site).await?.into() };
     Ok([namespace, vec![site.marked(copy.network_policy)]].concat())
-}
-
-/// Kubernetes would keep the disks of each proof, with the real data on them.
-async fn refuse_retained_volumes(set: &Set, objects: &[Object]) -> Result<(), Failure> {
-    let cluster = storage_classes(&set.cluster).await;
-    let Some(class) = objects.iter().flat_map(|object| cluster.retaining(object)).next() else { return Ok(()) };
-    Err(format!(
-        "StorageClass {class} has `reclaimPolicy: Retain`, so each proof would leave its disks behind, with a copy of the data. Name a class \
-         with `Delete` in --proof-storage-class. If you delete those disks yourself, name {class} there"
-    )
-    .into())
 }
 
 /// The proofs of backups and of snapshots share one record, in which the success of one would hide the failure of the other.
@@ -210,7 +187,7 @@ async fn namespace_for_copies(site: &ProofSite<'_>) -> Result<[Object; 2], Failu
     let original = site.original.full_name();
     let namespaces = Api::<Namespace>::all(cluster.client.clone());
     let existing = call(format!("read the namespace {name}"), namespaces.get_opt(name)).await?;
-    if existing.is_some_and(|existing| existing.annotations().get(PROOF_OF) != Some(&original)) {
+    if existing.is_some_and(|existing| existing.annotations().get(names::PROOF_OF) != Some(&original)) {
         return Err(format!("the namespace {name} exists, and is not for proofs of {original}: choose another --name").into());
     }
     let own = call(format!("read the namespace {namespace}"), namespaces.get(namespace)).await?;
@@ -218,7 +195,7 @@ async fn namespace_for_copies(site: &ProofSite<'_>) -> Result<[Object; 2], Failu
     let mut copies = Namespace { metadata: metadata(None, name), ..Namespace::default() };
     copies.labels_mut().extend(entries([(names::ENABLED, "true"), (POD_SECURITY, standard)]));
     // It has only copies, although their policy may protect its namespace.
-    copies.annotations_mut().extend(entries([(PROOF_OF, &original), (names::ALLOW_DELETION, "true")]));
+    copies.annotations_mut().extend(entries([(names::PROOF_OF, &original), (names::ALLOW_DELETION, "true")]));
     let mut binding = controller_binding(&cluster.installation);
     binding.metadata.namespace = Some(name.clone());
     Ok([json!(copies), json!(binding)].map(Object::from_json))

@@ -12,7 +12,7 @@ use k8s_openapi::api::networking::v1::NetworkPolicy;
 use kube::{Api, ResourceExt as _};
 use serde_json::json;
 
-use super::site::{PROOF_OF, ProofSite};
+use super::site::ProofSite;
 use crate::plumbing::schedules;
 use crate::plumbing::set::Set;
 
@@ -83,7 +83,7 @@ impl<'a> Removal<'a> {
     async fn namespace_of_proofs(&mut self, name: &str) {
         let cluster = &self.set.cluster;
         match Api::<Namespace>::all(cluster.client.clone()).get_metadata_opt(name).await {
-            Ok(Some(found)) if found.annotations().get(PROOF_OF) == Some(&self.set.full_name()) => {}
+            Ok(Some(found)) if found.annotations().get(names::PROOF_OF) == Some(&self.set.full_name()) => {}
             Ok(_) => return,
             Err(_) => {
                 return self.others.push(format!("The namespace {name} for its proofs, if that exists. You may not read it."));

@@ -10,14 +10,16 @@ use std::time::Duration;
 use guardian_admission::guard_status;
 use guardian_backup::copy::first_look::LookingPod;
 use guardian_backup::copy::{OTHER_CLASS_FOR_PROOFS, possible_claims};
+use guardian_backup::definition::proofs_of;
 use guardian_cluster::if_unchanged;
+use guardian_objects::names::PROOF_OF;
 use guardian_objects::{Claim, Object, StatefulSet, entries, metadata, named, names};
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::ConfigMap;
+use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::api::{DeleteParams, PostParams, PropagationPolicy};
-use kube::{Resource as _, ResourceExt as _};
+use kube::{Api, Resource as _, ResourceExt as _};
 use serde_json::json;
 
 use crate::plumbing::cluster::call;
@@ -27,8 +29,8 @@ use crate::plumbing::now;
 use crate::plumbing::set::Set;
 use crate::plumbing::wait::{self, Found};
 
-/// The annotation of the NetworkPolicy and of the namespace for a copy, with the name of the original.
-pub(super) const PROOF_OF: &str = "stateful-guardian.io/proof-of";
+/// The key of the owner with the name of the original.
+const OF: &str = "of";
 /// The key of the owner with the time at which its proof has ended at the latest.
 const UNTIL: &str = "until";
 /// How long the deletion of the previous copy may take.
@@ -39,6 +41,8 @@ pub(super) struct ProofSite<'d> {
     pub(super) namespace: String,
     /// The name of the copy's StatefulSet.
     pub(super) set: String,
+    /// Whether the other databases of the original's namespace are proven there too, one after the other.
+    is_shared: bool,
     /// The UID of the owner, once this process has created it.
     owner: OnceCell<String>,
 }
@@ -47,7 +51,12 @@ impl<'d> ProofSite<'d> {
     /// A backup is restored in a namespace of its own. `stem` replaces `NAMESPACE-SET` in its name.
     pub(super) fn for_backups(original: &'d Set, stem: Option<&str>) -> Self {
         let namespace = format!("{}-proof", Self::stem(original, stem));
-        Self { original, namespace, set: original.name().to_owned(), owner: OnceCell::new() }
+        Self { original, namespace, set: original.name().to_owned(), is_shared: false, owner: OnceCell::new() }
+    }
+
+    /// The namespace that an administrator has set up for the backups that policies declare.
+    pub(super) fn shared(original: &'d Set) -> Self {
+        Self { namespace: proofs_of(&original.namespace), is_shared: true, ..Self::for_backups(original, None) }
     }
 
     /// A VolumeSnapshot can only be restored in its own namespace.
@@ -56,6 +65,7 @@ impl<'d> ProofSite<'d> {
             original,
             namespace: original.namespace.clone(),
             set: format!("{}-proof", original.name()),
+            is_shared: false,
             owner: OnceCell::new(),
         }
     }
@@ -68,7 +78,26 @@ impl<'d> ProofSite<'d> {
         self.namespace == self.original.namespace
     }
 
-    /// The name of the owner and of the NetworkPolicy.
+    /// The copies in a shared namespace may need objects with the same names, so they have one owner in turn.
+    fn owner_name(&self) -> String {
+        if self.is_shared { "guardian-proof".to_owned() } else { self.name() }
+    }
+
+    /// Applies the NetworkPolicy in a shared namespace. The copy has the original's Secrets, so the namespace has to say whose it is.
+    pub(super) async fn isolate(&self, network_policy: Object) -> Result<(), Failure> {
+        let Set { cluster, namespace, .. } = self.original;
+        let name = &self.namespace;
+        let all = Api::<Namespace>::all(cluster.client.clone());
+        let stored = call(format!("read the namespace {name}"), all.get_metadata(name)).await?;
+        if stored.annotations().get(PROOF_OF) != Some(namespace) {
+            return Err(
+                format!("the namespace {name} lacks the annotation {PROOF_OF}={namespace}, so no copy is started there").into()
+            );
+        }
+        cluster.apply(&self.marked(network_policy)).await
+    }
+
+    /// The name of the NetworkPolicy, and of the owner unless the namespace is shared.
     pub(super) fn name(&self) -> String {
         format!("guardian-proof-{}", self.original.name())
     }
@@ -89,8 +118,13 @@ impl<'d> ProofSite<'d> {
                 format!("{namespace} is not prepared for this proof: apply the output of `guardian backup schedule`").into()
             );
         }
-        self.remove_previous().await?;
-        let owner = self.create_owner(time).await?;
+        let owner = loop {
+            self.remove_previous(time).await?;
+            match self.create_owner(time).await {
+                Err(error) if self.is_shared && error.code() == Some(409) => {}
+                created => break created?,
+            }
+        };
         self.check_before_creating(&possible_claims(&objects, &[])).await?;
         for object in &mut objects {
             object.owners_mut().set([&owner]);
@@ -117,9 +151,10 @@ impl<'d> ProofSite<'d> {
     }
 
     /// Deletes what a killed proof has left, and waits until the previous copy is gone.
-    async fn remove_previous(&self) -> Result<(), Failure> {
-        let (namespace, name) = (&self.namespace, self.name());
-        wait::until(&format!("the previous copy in {namespace}"), DELETION, async || {
+    async fn remove_previous(&self, time: Duration) -> Result<(), Failure> {
+        let namespace = &self.namespace;
+        let name = self.owner_name();
+        wait::until(&format!("the previous copy in {namespace}"), DELETION.max(time), async || {
             let Some(owner) = self.original.cluster.find::<ConfigMap>(namespace, &name).await? else {
                 return Ok(Found::Done(()));
             };
@@ -127,6 +162,11 @@ impl<'d> ProofSite<'d> {
                 self.refuse_copy_of_earlier_version().await?;
                 let until: Option<Timestamp> = owner.data.as_ref().and_then(|data| data.get(UNTIL)?.parse().ok());
                 if until.is_none_or(|until| now() < until) {
+                    if let Some(other) =
+                        owner.data.as_ref().and_then(|data| data.get(OF)).filter(|of| *of != self.original.name())
+                    {
+                        return Ok(Found::Pending(format!("the backup of {other} is being proven")));
+                    }
                     let command = format!("kubectl delete configmap -n {namespace} {name} --cascade=foreground");
                     return Err(format!("another proof may still be running. If it was killed, run: {command}").into());
                 }
@@ -185,10 +225,11 @@ impl<'d> ProofSite<'d> {
     /// Creates the ConfigMap that owns the copy, and returns the ownerReference to it.
     async fn create_owner(&self, time: Duration) -> Result<OwnerReference, Failure> {
         let until = now().checked_add(time)?;
-        let data = Some(entries([(UNTIL, &until.to_string())]));
-        let owner = ConfigMap { metadata: metadata(None, &self.name()), data, ..ConfigMap::default() };
+        let data = Some(entries([(UNTIL, &until.to_string()), (OF, self.original.name())]));
+        let owner = ConfigMap { metadata: metadata(None, &self.owner_name()), data, ..ConfigMap::default() };
         let maps = self.original.cluster.api(&self.namespace);
-        let created = call(format!("create the ConfigMap {}", self.name()), maps.create(&PostParams::default(), &owner)).await?;
+        let created =
+            call(format!("create the ConfigMap {}", self.owner_name()), maps.create(&PostParams::default(), &owner)).await?;
         let reference = created.owner_ref(&()).ok_or("the API server has returned a ConfigMap without a UID")?;
         self.owner.get_or_init(|| reference.uid.clone());
         Ok(OwnerReference { block_owner_deletion: Some(true), ..reference })
@@ -205,7 +246,7 @@ impl<'d> ProofSite<'d> {
     async fn delete(&self, uid: Option<String>) -> Result<(), Failure> {
         let with_dependents = DeleteParams { propagation_policy: Some(PropagationPolicy::Foreground), ..if_unchanged(uid, None) };
         let maps = self.original.cluster.api::<ConfigMap>(&self.namespace);
-        match call(format!("delete the copy in {}", self.namespace), maps.delete(&self.name(), &with_dependents)).await {
+        match call(format!("delete the copy in {}", self.namespace), maps.delete(&self.owner_name(), &with_dependents)).await {
             Err(error) if !matches!(error.code(), Some(404 | 409)) => Err(error),
             _ => Ok(()),
         }

@@ -13,11 +13,14 @@ use crate::plumbing::outage;
 
 /// This Deployment does not exist if cert-manager creates the certificates, because only one of them may write the caBundle.
 const CERTS: (&str, &str) = ("guardian-certs", "certificates are not renewed");
+const SCHEDULER: (&str, &str) =
+    ("guardian-scheduler", "the key `backup` of a policy gets no CronJobs, and no empty database is restored");
 const SERVICE: &str = "guardian-webhook";
 
 pub(super) async fn check(cluster: &Cluster, installation: &str, configurations: &Configurations) -> Vec<Finding> {
     let mut checks = vec![part(cluster, installation, CERTS, configurations.is_injected()).await];
     checks.extend(running(cluster, installation, configurations).await);
+    checks.push(part(cluster, installation, SCHEDULER, Some(false)).await);
     checks.extend(version(cluster).await);
     let slices: Api<EndpointSlice> = cluster.api(installation);
     let of_service = ListParams::default().labels(&format!("kubernetes.io/service-name={SERVICE}"));

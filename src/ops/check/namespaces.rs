@@ -12,7 +12,7 @@ use crate::plumbing::approve::submit_invalid_policy;
 use crate::plumbing::cluster::{Cluster, call};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::Progress;
-use crate::plumbing::namespace::{CONTROLLER, is_for};
+use crate::plumbing::namespace::{CONTROLLER, is_for, is_label_enough};
 
 pub(super) async fn check(cluster: &Cluster, installation: &str, namespaces: &[Namespace]) -> Vec<Finding> {
     let mut checks = Vec::new();
@@ -50,6 +50,9 @@ pub(super) async fn binding(cluster: &Cluster, installation: &str, namespace: &s
     let remedy = format!("run: guardian enable {namespace}");
     match call(format!("read the RoleBindings of {namespace}"), bindings.get_opt(CONTROLLER)).await {
         Err(error) => unread(rule::NAMESPACE, namespace, &error),
+        Ok(None) if is_label_enough(cluster).await => {
+            Finding::ok(rule::NAMESPACE, namespace, "enabled, and the controller has its permissions in all enabled namespaces")
+        }
         Ok(None) => {
             let message = format!("the RoleBinding {CONTROLLER} is missing, so no hooks run there");
             Finding::error(rule::NAMESPACE, namespace, message, remedy)

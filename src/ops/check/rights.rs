@@ -16,7 +16,8 @@ use crate::plumbing::cluster::{Cluster, call};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::Progress;
 
-/// The manifests with the roles of the controller and of the webhook.
+/// The manifests with the roles of the guardian's processes.
+const SCHEDULER: &str = include_str!("../../../manifests/base/scheduler.yaml");
 const CONTROLLER: &str = include_str!("../../../manifests/base/controller-rights.yaml");
 const WEBHOOK: &str = include_str!("../../../manifests/base/webhook.yaml");
 /// The name of the webhook configurations in them.
@@ -30,7 +31,19 @@ struct AdmissionPolicy {
     without: &'static str,
 }
 
-const ADMISSION_POLICIES: [AdmissionPolicy; 2] = [
+const ADMISSION_POLICIES: [AdmissionPolicy; 4] = [
+    AdmissionPolicy {
+        name: "guardian-requests",
+        subject: "to ask by annotation",
+        effect: "only with the permission to create pods/exec",
+        without: "anybody who may change a StatefulSet can accept its data",
+    },
+    AdmissionPolicy {
+        name: "guardian-scheduler",
+        subject: "of the scheduler",
+        effect: "it writes only its own ConfigMaps",
+        without: "the scheduler may change all ConfigMaps",
+    },
     AdmissionPolicy {
         name: "guardian-ledgers",
         subject: "to change ledgers",
@@ -47,7 +60,9 @@ const ADMISSION_POLICIES: [AdmissionPolicy; 2] = [
 
 pub(super) async fn check(cluster: &Cluster, installation: &str, webhooks: &str, namespaces: &[Namespace]) -> Vec<Finding> {
     let mut checks = own(cluster, installation).await;
-    for (name, manifest) in [("guardian-webhook", WEBHOOK), ("guardian-controller", CONTROLLER)] {
+    for (name, manifest) in
+        [("guardian-webhook", WEBHOOK), ("guardian-controller", CONTROLLER), ("guardian-scheduler", SCHEDULER)]
+    {
         let mut rights = granted(manifest, "ClusterRole", name, None);
         rights.extend(granted(manifest, "Role", name, Some(installation)));
         for right in rights.iter_mut().filter(|right| right.name.as_deref() == Some(CONFIGURATIONS)) {

@@ -21,6 +21,9 @@ use crate::plumbing::now;
 /// How long a pod may take to start beside the running database.
 const START_BESIDE: Duration = Duration::from_mins(2);
 
+/// The bytes that a few empty folders take.
+const EMPTY_FOLDERS: u64 = 16 << 10;
+
 /// The state of the database on the volumes.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Database {
@@ -161,6 +164,20 @@ impl Driver {
         let deleted = Box::pin(self.delete_files(confirm)).await;
         deleted.and(self.remove_workers().await)?;
         self.forget().await
+    }
+
+    /// Deletes the folders that the restore of an empty database has set aside, unless they have anything that could be data.
+    pub(crate) async fn discard_if_empty(&mut self) -> Result<(), Failure> {
+        let mut bytes = 0;
+        for volumes in self.swap_pods(&self.templates().await?, SideName::New, true).await? {
+            let found = self.look_beside(&volumes, SideName::Old).await;
+            self.remove_workers().await?;
+            bytes += found?.iter().flat_map(|volume| &volume.usage.aside).map(|entry| entry.bytes).sum::<u64>();
+        }
+        if bytes > EMPTY_FOLDERS {
+            return Ok(());
+        }
+        self.discard(|_| Ok(())).await
     }
 
     async fn delete_files(&mut self, confirm: impl Fn(&[String]) -> Result<(), Failure>) -> Result<(), Failure> {

@@ -74,7 +74,7 @@ impl Driver {
             (Stage::Done, None) => format!("the {} has ended with the old data in place", next.noun()),
             _ => next.progress(),
         };
-        let record = ledger::decision("exchange", &reason::Start::Requested, Verdict::Noted, message);
+        let record = ledger::decision(next.kind().noun(), &reason::Start::Requested, Verdict::Noted, message);
         if self.exchange.version == 0 {
             self.require_free(&sets).await?;
         }

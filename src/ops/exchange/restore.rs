@@ -70,7 +70,8 @@ impl Replacement {
             keeps_subscriptions: request.keeps_subscriptions,
         };
         let RestoreRequest { before_transaction, to_latest, .. } = asked_for(request);
-        let exchange = Exchange { replay: Some(replay), before_transaction, to_latest, ..exchange };
+        let restored_from = source.of.is_none().then(|| base.history.installation.clone());
+        let exchange = Exchange { replay: Some(replay), before_transaction, to_latest, restored_from, ..exchange };
         let bytes = interruptible("restore", LONGEST, async |stop| {
             let repository = source.repository(stop);
             repository.restic.size(&repository.of, &target.recovery.files).await
@@ -96,6 +97,11 @@ impl Replacement {
         lines.extend_from_slice(volumes);
         lines.push(format!("{} returns to the files that are set aside.", exchange.command("undo", &set.namespace)));
         lines
+    }
+
+    /// Marks the restore as that of an empty database, which the scheduler's Job continues after an interruption.
+    pub(crate) fn automatic(self) -> Self {
+        Self { exchange: Exchange { is_automatic: true, ..self.exchange }, ..self }
     }
 
     /// Returns a sentence about the result.

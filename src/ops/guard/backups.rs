@@ -1,5 +1,7 @@
 //! Schedules the backups of a database that has just been guarded, and runs the first backup and proof.
 
+use guardian_advice::draft;
+use guardian_backup::definition::Definition;
 use guardian_backup::rescheduling;
 use guardian_ledger::backup_steps::{BACKUP, PROOF};
 use guardian_objects::{Object, names};
@@ -76,6 +78,30 @@ impl Backups {
             }
         }
         Ok(())
+    }
+}
+
+/// Whether the new policy of this member gets the key `backup`. It fails if an existing policy needs it, which may come from Git.
+pub(super) async fn needs_key(Member { set, policy, manifest, .. }: &Member, repository: &Definition) -> Result<bool, Failure> {
+    let wanted = repository.full_name();
+    if !repository.settings.namespaces.contains(&set.namespace) {
+        let namespace = &set.namespace;
+        return Err(format!(
+            "an administrator has to allow {namespace} to use the repository {wanted}, as docs/repositories.md shows"
+        )
+        .into());
+    }
+    match &policy.backup {
+        Some(plan) if plan.repository == wanted => Ok(false),
+        Some(plan) => {
+            Err(format!("the policy {} names the repository {}, so nothing was changed", policy.name, plan.repository).into())
+        }
+        None if !schedule::announcements(set).await?.is_empty() => Ok(false),
+        None if manifest.is_some() => Ok(true),
+        None => {
+            let key = draft::backup_key(&wanted);
+            Err(format!("--backup-secret does not change the existing policy {}. Put this into it:\n{key}", policy.name).into())
+        }
     }
 }
 

@@ -12,8 +12,19 @@ use crate::plumbing::approve;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::set::Set;
 
+/// What the user wants in the policies that are written.
+#[derive(Clone, Copy)]
+pub(crate) struct Additions<'a> {
+    /// The bytes up to which the volumes may grow.
+    pub(crate) grow_to: Option<u64>,
+    /// The image from which pods get BusyBox if they lack a program.
+    pub(crate) shell: &'a str,
+    /// The name of a StatefulSet, and the key `backup` for its policy.
+    pub(crate) backup: Option<(&'a str, &'a str)>,
+}
+
 /// The StatefulSets of the database to which this one belongs, with their policies. It changes nothing.
-pub(super) async fn members(named: &Set, grow_to: Option<u64>, shell: &str) -> Result<Vec<Member>, Failure> {
+pub(super) async fn members(named: &Set, Additions { grow_to, shell, backup }: Additions<'_>) -> Result<Vec<Member>, Failure> {
     let Set { cluster, namespace, .. } = named;
     let stored = stored::objects(cluster, namespace).await?;
     let around: Vec<&Object> = stored.iter().collect();
@@ -33,7 +44,8 @@ pub(super) async fn members(named: &Set, grow_to: Option<u64>, shell: &str) -> R
             let policy = policy.clone();
             Member::new(set, policy, None)
         } else {
-            let mut wishes = Wishes { rules: growth_rules.as_deref(), ..Wishes::default() };
+            let backup = backup.filter(|(set, _)| *set == name).map(|(_, key)| key);
+            let mut wishes = Wishes { rules: growth_rules.as_deref(), backup, ..Wishes::default() };
             let (usual, _) = write(&objects, &[], wishes)?;
             if usual.inject.shell.is_some() || check::needs_busybox(&set, &usual).await? {
                 wishes.shell = Some(shell);

@@ -26,7 +26,8 @@ pub(super) async fn after_ending_backups(member: &Member) -> Vec<String> {
     }
     removal.jobs_of_commands().await;
     let mut remains = removal.remains();
-    if member.has_backups() && member.cron_jobs.is_empty() {
+    let is_declared = set.ledger().await.is_ok_and(|ledger| ledger.state.declared.is_some());
+    if member.has_backups() && member.cron_jobs.is_empty() && !is_declared {
         remains.push(
             "The CronJobs of its backups, which you may not see. They fail from now on, so ask an administrator to repeat this command."
                 .to_owned(),
@@ -59,7 +60,7 @@ async fn forget_schedule(Member { set, policy, .. }: &Member) -> Result<(), Fail
         postgres::server::release_log(&Runner::with(set.clone(), Arc::new(policy)).await).await?;
     }
     // If this fails, `status` only goes on naming the schedule.
-    drop(set.note(|ledger| ledger.state.forget_schedules()).await);
+    drop(set.note(|ledger| ledger.state.forget_declared_backups()).await);
     Ok(())
 }
 

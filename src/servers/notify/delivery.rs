@@ -19,8 +19,21 @@ pub(super) struct Delivery<'r> {
 }
 
 impl Delivery<'_> {
-    /// Calls `on_posted` with each report that need not be posted again.
-    pub(super) async fn post(&self, reports: &[Report], mut on_posted: impl FnMut(&Report)) -> Result<(), String> {
+    /// Posts each report to the address of its namespace, or else to the common one, also if another address fails. It calls
+    /// `on_posted` with each report that need not be posted again.
+    pub(super) async fn post_to_all(&self, reports: &[Report], mut on_posted: impl FnMut(&Report)) -> Result<(), String> {
+        let namespaces = self.receiver.namespaces();
+        let mut result = Ok(());
+        for receiver in self.receiver.all() {
+            let is_for_it =
+                |report: &&Report| Some(report.namespace()).filter(|name| namespaces.contains(*name)) == receiver.namespace();
+            let own = Vec::from_iter(reports.iter().filter(is_for_it).cloned());
+            result = result.and(Delivery { receiver: &receiver, ..*self }.post(&own, &mut on_posted).await);
+        }
+        result
+    }
+
+    async fn post(&self, reports: &[Report], mut on_posted: impl FnMut(&Report)) -> Result<(), String> {
         let style = self.receiver.style()?;
         for batch in style.batches(reports) {
             match self.send(&style, &batch.message).await {

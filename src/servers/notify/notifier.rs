@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::delivery::Delivery;
 use super::leadership::{LOOK_EVERY, Leadership, Standing};
 use super::publisher::Publisher;
-use super::receiver::{HEARTBEAT_URL, Receiver, URL};
+use super::receiver::{HEARTBEAT_URL, Receiver};
 use super::store::Store;
 use super::webhook;
 use crate::plumbing::cluster::Cluster;
@@ -70,7 +70,7 @@ pub(crate) async fn run(cluster: Cluster, identity: String, secret: PathBuf, fai
     let notifier = Notifier {
         cluster,
         leadership: Leadership::new(identity),
-        receiver: Receiver { secret },
+        receiver: Receiver::new(secret),
         last_good_round: Mutex::default(),
         failing,
     };
@@ -106,12 +106,13 @@ impl Notifier {
             let period = SIGN_OF_LIFE_EVERY.as_secs();
             sleep(Duration::from_secs(period - now().as_second().unsigned_abs() % period)).await;
             let leads = timeout(LOOK_EVERY, self.leadership.until(Standing::Leads)).await.is_ok();
-            let style = self.receiver.style().unwrap_or_default();
-            if leads
-                && style.format == Format::Teams
-                && let Err(refusal) = self.receiver.post(style.format, &style.sign_of_life()).await
-            {
-                tracing::warn!(why = refusal.why, "the monthly message was not delivered");
+            for receiver in self.receiver.all().iter().filter(|_| leads) {
+                let style = receiver.style().unwrap_or_default();
+                if style.format == Format::Teams
+                    && let Err(refusal) = receiver.post(style.format, &style.sign_of_life()).await
+                {
+                    tracing::warn!(why = refusal.why, "the monthly message was not delivered");
+                }
             }
         }
     }
@@ -136,15 +137,15 @@ impl Notifier {
     }
 
     async fn test(&self) -> Result<(), String> {
-        if !self.has_only_heartbeat() {
-            let style = self.receiver.style()?;
-            self.receiver.post(style.format, &style.test()).await.map_err(|refusal| refusal.why)?;
+        for receiver in self.receiver.all() {
+            let style = receiver.style()?;
+            receiver.post(style.format, &style.test()).await.map_err(|refusal| refusal.why)?;
         }
         if self.receiver.has(HEARTBEAT_URL) { self.receiver.beat().await.map_err(|refusal| refusal.why) } else { Ok(()) }
     }
 
     fn has_only_heartbeat(&self) -> bool {
-        self.receiver.has(HEARTBEAT_URL) && !self.receiver.has(URL)
+        self.receiver.all().is_empty()
     }
 
     async fn take_turns(&self) {
@@ -253,7 +254,7 @@ impl Notifier {
         }
         let delivery =
             Delivery { receiver: &self.receiver, pause: BETWEEN_MESSAGES, keeps_failing: term.health.keeps_failing(now()) };
-        let result = delivery.post(&reports, |report| term.outbox.posted(report, now())).await;
+        let result = delivery.post_to_all(&reports, |report| term.outbox.posted(report, now())).await;
         if result.is_err() {
             term.retry_at = Instant::now() + RETRY_AFTER;
         }
@@ -267,7 +268,7 @@ impl Notifier {
         term.health.note_webhook(reach, now);
         let webhook = WebhookState::new(&self.cluster.installation, reach);
         let all: Vec<&dyn Observed> = sets.iter().map(|set| set as &dyn Observed).chain([&webhook as &dyn Observed]).collect();
-        term.outbox.update(&all, now)
+        term.outbox.update_apart(&all, &self.receiver.namespaces(), now)
     }
 
     async fn save(&self, term: &mut Term<'_>) -> Result<(), Failure> {

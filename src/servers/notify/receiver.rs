@@ -2,6 +2,7 @@
 //!
 //! The files are read for each request, so a Secret that is created or changed later needs no restart.
 
+use std::collections::BTreeSet;
 use std::error::Error;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -18,7 +19,7 @@ use tokio::time::timeout;
 use crate::plumbing::connection::{Patience, proxy, transport};
 
 // The keys of the Secret.
-pub(super) const URL: &str = "url";
+const URL: &str = "url";
 pub(super) const HEARTBEAT_URL: &str = "heartbeat-url";
 const AUTHORITY: &str = "ca.crt";
 const PROXY: &str = "proxy";
@@ -31,7 +32,9 @@ const UNKNOWN_CHECK: &[u8] = b"OK (not found)";
 
 pub(super) struct Receiver {
     /// The folder in which the Secret is mounted.
-    pub(super) secret: PathBuf,
+    secret: PathBuf,
+    /// The namespace whose own address gets the messages.
+    namespace: Option<String>,
 }
 
 /// Why a request has failed.
@@ -49,6 +52,34 @@ impl From<String> for Refusal {
 }
 
 impl Receiver {
+    pub(super) const fn new(secret: PathBuf) -> Self {
+        Self { secret, namespace: None }
+    }
+
+    /// The namespaces that have an address of their own, in the key `url.NAMESPACE`.
+    pub(super) fn namespaces(&self) -> BTreeSet<String> {
+        let keys =
+            std::fs::read_dir(&self.secret).into_iter().flatten().flatten().flat_map(|entry| entry.file_name().into_string());
+        keys.filter(|key| self.has(key)).filter_map(|key| Some(key.strip_prefix(URL)?.strip_prefix('.')?.to_owned())).collect()
+    }
+
+    /// One receiver for each address that gets messages. The common one is left out only if the Secret has another address.
+    pub(super) fn all(&self) -> Vec<Self> {
+        let namespaces = self.namespaces();
+        let needs_common = self.has(URL) || namespaces.is_empty() && !self.has(HEARTBEAT_URL);
+        let addressed = needs_common.then_some(None).into_iter().chain(namespaces.into_iter().map(Some));
+        addressed.map(|namespace| Self { secret: self.secret.clone(), namespace }).collect()
+    }
+
+    pub(super) fn namespace(&self) -> Option<&str> {
+        self.namespace.as_deref()
+    }
+
+    /// The name that a key has for this receiver's address.
+    fn own(&self, key: &str) -> String {
+        self.namespace().map_or_else(|| key.to_owned(), |namespace| format!("{key}.{namespace}"))
+    }
+
     /// Whether the Secret exists, and has any key. A misspelt key must lead to an error, and not to silence.
     pub(super) fn is_mounted(&self) -> bool {
         let mut entries = std::fs::read_dir(&self.secret).into_iter().flatten().flatten();
@@ -62,8 +93,8 @@ impl Receiver {
 
     /// How messages are written. Without the key `format`, the address may tell it.
     pub(super) fn style(&self) -> Result<Style, String> {
-        let address: Uri = self.read(URL).and_then(|address| address.parse().ok()).unwrap_or_default();
-        let format = match self.read(FORMAT) {
+        let address: Uri = self.read(&self.own(URL)).and_then(|address| address.parse().ok()).unwrap_or_default();
+        let format = match self.read(&self.own(FORMAT)) {
             Some(name) => Format::named(&name)?,
             None => Format::of_address(address.host().unwrap_or_default(), address.path(), address.query().unwrap_or_default()),
         };
@@ -71,7 +102,7 @@ impl Receiver {
     }
 
     pub(super) async fn post(&self, format: Format, message: &Message) -> Result<(), Refusal> {
-        self.send(URL, Method::POST, format, format.body(message)).await.map(drop)
+        self.send(&self.own(URL), Method::POST, format, format.body(message)).await.map(drop)
     }
 
     pub(super) async fn beat(&self) -> Result<(), Refusal> {

@@ -66,16 +66,16 @@ async fn deliver(chat: Chat, secret: &[(&str, &str)], sets: &[Set]) -> Delivered
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let folder = tempfile::tempdir().unwrap();
     let url = format!("http://{}/hook", listener.local_addr().unwrap());
-    for (key, value) in secret.iter().chain(&[("url", url.as_str())]) {
-        std::fs::write(folder.path().join(key), value).unwrap();
+    for (key, value) in [("url", "SERVER")].iter().chain(secret) {
+        std::fs::write(folder.path().join(key), value.replace("SERVER", &url)).unwrap();
     }
-    let receiver = Receiver { secret: folder.path().to_owned() };
+    let receiver = Receiver::new(folder.path().to_owned());
     let all: Vec<&dyn Observed> = sets.iter().map(|set| set as &dyn Observed).collect();
     let mut outbox = Outbox::default();
     let reports = outbox.update(&all, Timestamp::UNIX_EPOCH);
     let delivery = Delivery { receiver: &receiver, pause: Duration::ZERO, keeps_failing: false };
     let result = tokio::select! {
-        result = delivery.post(&reports, |report| outbox.posted(report, Timestamp::UNIX_EPOCH)) => result,
+        result = delivery.post_to_all(&reports, |report| outbox.posted(report, Timestamp::UNIX_EPOCH)) => result,
         () = serve(listener, Router::new().fallback(answer)) => unreachable!("the server never ends"),
     };
     let shown = shown.lock().clone();
@@ -134,5 +134,27 @@ async fn a_receiver_that_accepts_nothing_loses_no_report() {
     {
         let Delivered { result, shown, left } = deliver(chat, &[("format", format)], &sets).await;
         assert!(result.as_ref().is_err_and(|error| error.contains(why)) && shown.is_empty() && left == 2, "{result:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_namespace_with_an_address_of_its_own_is_reported_there_alone() {
+    let in_namespace = |name: &str| Set(format!("{name}/db"), vec![Problem::new(Kind::BackupFailed, "It has failed")]);
+    let sets = ["blog", "shop", "shop-eu"].map(in_namespace);
+    let either: Chat = |headers, body| match chats::discord(headers, body) {
+        Ok(text) if body.contains("\"content\"") => Ok(format!("own: {text}")),
+        _ => chats::slack(headers, body),
+    };
+    let Delivered { result, shown, left } = deliver(either, &[("url.shop", "SERVER"), ("format.shop", "discord")], &sets).await;
+    assert_eq!((result, left, shown.len()), (Ok(()), 0, 2));
+    let named = |text: &str| ["blog/db/", "shop/db/", "shop-eu/db/"].map(|id| text.contains(id));
+    assert_eq!((named(&shown[0]), named(&shown[1])), ([true, false, true], [false, true, false]), "{shown:?}");
+    assert!(shown[1].starts_with("own: "), "{shown:?}");
+
+    for (broken, working, lost) in [("url.shop", "url", 1), ("url", "url.shop", 2)] {
+        let Delivered { result, shown, left } =
+            deliver(chats::slack, &[(working, "SERVER"), (broken, "no address")], &sets).await;
+        assert!(result.as_ref().is_err_and(|why| why.contains(&format!("`{broken}`"))), "{result:?}");
+        assert_eq!((shown.len(), left), (1, lost), "{broken}");
     }
 }

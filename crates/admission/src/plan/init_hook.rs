@@ -6,7 +6,7 @@ use serde_json::{Map, json};
 use std::path::Path;
 use std::time::Duration;
 
-use guardian_hook::protocol::{EXIT_IF_EMPTY, FOREVER, GATE, IF_EMPTY};
+use guardian_hook::protocol::{FOREVER, GATE, IF_EMPTY};
 use guardian_objects::names;
 
 use super::super::digest::{self, digest};
@@ -24,9 +24,8 @@ pub(super) fn change(cx: &Context<'_>, place: usize, draft: &mut Draft) {
     let Some(hook) = cx.policy.init_container_hook() else { return };
     let application = Some(cx.container(Some(hook))).filter(|found| !found.is_null()).unwrap_or_else(|| cx.container(None));
     let wait = match cx.policy.hooks.start_wait() {
-        Duration::ZERO if cx.policy.role.is_some() && hook.mentions(&[EXIT_IF_EMPTY]) => {
-            Some((IF_EMPTY, format!("{}s", EMPTY_WAIT.as_secs())))
-        }
+        Duration::ZERO if cx.policy.restores_if_empty() => Some((IF_EMPTY, FOREVER.to_owned())),
+        Duration::ZERO if cx.policy.holds_empty_primary() => Some((IF_EMPTY, format!("{}s", EMPTY_WAIT.as_secs()))),
         Duration::ZERO => None,
         Duration::MAX => Some(("--wait", FOREVER.to_owned())),
         wait if wait.subsec_nanos() == 0 => Some(("--wait", format!("{}s", wait.as_secs()))),

@@ -72,6 +72,7 @@ impl Subject {
             rolls_from: (!on_delete).then_some(ordinals.start.saturating_add(partition)),
             set: Set {
                 other_claims: Mounts::default(),
+                requests: BTreeMap::new(),
                 name: set.name().to_owned(),
                 uid: "set".to_owned(),
                 created,

@@ -148,7 +148,7 @@ pub(super) fn use_class(object: &mut Object, class: &str) {
     }
 }
 
-/// If the object is a policy, changes its document with `edit`, and removes its schedules, because a nightly task of the copy could
+/// If the object is a policy, changes its document with `edit`, and removes its backups and schedules, because a nightly task of the copy could
 /// replace the results of the original's. A text that needs no change stays as it is.
 ///
 /// # Errors
@@ -162,6 +162,7 @@ pub fn edit_policy(object: &mut Object, edit: impl FnOnce(&mut Value)) -> Result
         .map_err(|error| unreadable(&error))?;
     let mut policy = before.clone();
     edit(&mut policy);
+    json_patch::merge(&mut policy, &json!({"backup": null}));
     if let Some(tasks) = policy.get_mut("tasks").and_then(Value::as_object_mut) {
         tasks.retain(|_, task| task.get("snapshot") != Some(&json!(true)));
         for task in tasks.values_mut() {

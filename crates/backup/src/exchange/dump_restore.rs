@@ -90,7 +90,9 @@ impl DumpRestore<'_> {
         )
     }
 
-    fn obstacle(&self) -> Option<String> {
+    /// Why the files cannot be set aside, as a clause.
+    #[must_use]
+    pub fn obstacle(&self) -> Option<String> {
         let hooks = &self.policy.hooks;
         let is_supported = |found: &Recognised<'_>| EMPTY_SERVERS.iter().any(|(logic, _)| found.database.has(*logic));
         let Some(found) = self.found().filter(is_supported) else {

@@ -130,7 +130,9 @@ impl Archive {
         }
     }
 
-    fn window_lines(&self) -> String {
+    /// A line for each window, each of which begins with a line break.
+    #[must_use]
+    pub fn window_lines(&self) -> String {
         let line = |(history, window): &(&History, Window)| {
             format!("\n  {window} (installation {})", Fingerprint::short(&history.installation))
         };

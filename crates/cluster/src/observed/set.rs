@@ -174,7 +174,11 @@ impl StatefulSet {
         keep(
             &mut self.metadata,
             &[],
-            &[names::HOLD, names::POLICY, names::INJECT, names::IN_PLACE, names::UPDATE, names::UPDATE_WHY],
+            &[
+                &[names::HOLD, names::POLICY, names::INJECT, names::IN_PLACE, names::UPDATE, names::UPDATE_WHY][..],
+                &names::REQUESTS,
+            ]
+            .concat(),
         );
         self.metadata.labels = labels;
     }
@@ -311,6 +315,11 @@ impl StatefulSet {
         annotations.iter().all(|(key, value)| self.annotations().get(*key) == value.as_ref())
     }
 
+    fn requests(&self) -> BTreeMap<String, String> {
+        let value = |key: &str| Some((key.to_owned(), self.annotations().get(key)?.trim().chars().take(100).collect()));
+        names::REQUESTS.into_iter().filter_map(value).collect()
+    }
+
     /// As the core sees it.
     pub fn observed(&self, hold_of_namespace: Option<&str>) -> guardian_lifecycle::Set {
         let hold = self.annotations().get(names::HOLD).map(String::as_str).or(hold_of_namespace);
@@ -341,6 +350,7 @@ impl StatefulSet {
             min_ready: SignedDuration::from_secs(self.spec.min_ready_seconds.into()),
             ready: self.status.ready_replicas,
             selector: self.spec.selector.clone(),
+            requests: self.requests(),
             gitops: self.gitops,
             serves: self.spec.template.metadata.labels.contains_key(names::SERVING),
             hold: hold.map(|why| if why.is_empty() { "no reason given".to_owned() } else { why.to_owned() }),

@@ -15,7 +15,7 @@ use super::signals;
 use super::spawn::Program;
 use super::stdio::{complain, report_failure};
 use super::supervise::{Ended, Output, supervise};
-use crate::protocol::{ALIVE, EXIT_IF_EMPTY, FOREVER, InPodHook, Installed, OnFailure, RunResult};
+use crate::protocol::{ALIVE, EXIT_IF_EMPTY, FOREVER, FOUND_NO_DATA, InPodHook, Installed, OnFailure, RunResult};
 
 /// Exit status after a SIGTERM.
 const TERMINATED: u8 = 128 + 15;
@@ -72,9 +72,7 @@ pub(super) fn init(folder: &RunnerFolder, env: &Environment, wait: &[u8], waits:
     let ended = run(folder, hook, &env);
     let status = exit_status(&ended.result);
     if waits == Waits::IfEmpty && status == EMPTY {
-        complain(
-            "the volume has no data, so init asks the controller whether the pod may start. If it keeps waiting, see `guardian status`",
-        );
+        complain(FOUND_NO_DATA);
         return wait(wait_ms).map_or(TERMINATED, |_| 0);
     }
     if status == 0 {

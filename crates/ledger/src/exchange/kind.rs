@@ -22,6 +22,14 @@ impl ExchangeKind {
         }
     }
 
+    /// What a user calls it.
+    pub const fn noun(self) -> &'static str {
+        match self {
+            Self::Migration => "migration",
+            Self::Restore => "restore",
+        }
+    }
+
     /// Whether the user applies another release, so that each side has pod templates of its own.
     pub const fn changes_release(self) -> bool {
         matches!(self, Self::Migration)

@@ -44,11 +44,13 @@ impl Exchange {
         let side = self.target.as_str();
         let subject = if self.target == SideName::New { format!("the {noun}") } else { format!("the undoing of the {noun}") };
         match (self.stage, &self.failure) {
+            (Stage::Awaiting, _) if !self.kind().changes_release() => format!("{subject} prepares to stop the pods"),
             (Stage::Awaiting, _) => format!("{subject} waits for the {side} release until {:.0}", self.until),
             (Stage::Parking, _) => format!("{subject} stops the pods"),
             (Stage::Filling, Some(why)) => format!("{subject} has failed, and keeps the pods stopped on the old files ({why})"),
             (Stage::Filling, None) => format!("{subject} keeps the pods stopped, and creates the new data"),
             (Stage::Swapping, _) => format!("{subject} keeps the pods stopped, and puts the {side} files in place"),
+            (Stage::Swapped, _) if !self.kind().changes_release() => format!("{subject} has put the {side} files in place"),
             (Stage::Swapped, _) => format!("{subject} keeps the pods stopped until the {side} release is applied"),
             (Stage::Opening, _) => format!("{subject} starts the pods on the {side} data"),
             (Stage::Done, _) if self.keeps_copy => {

@@ -45,7 +45,12 @@ impl State {
             && let Some(set) = set
             && let Some(layout) = next.side(next.target).layout_of(set.name())
         {
-            self.begin_on_other_data(next, set.uid(), histories(next, set, layout, claims));
+            let mut volumes = histories(next, set, layout, claims);
+            if next.target == SideName::Old && self.content.empty.is_some() {
+                // The restore of an empty database has failed, so its pods have to wait again.
+                volumes.values_mut().for_each(|history| *history = Adopted::New);
+            }
+            self.begin_on_other_data(next, set.uid(), volumes);
         }
         Ok(())
     }
@@ -59,6 +64,8 @@ impl State {
             exchanges,
             backups,
             announced,
+            declared,
+            requests,
             ticks,
             restorable,
             mut content,
@@ -81,6 +88,10 @@ impl State {
             content.suspicion = None;
             content.incomplete = None;
         }
+        if is_restored {
+            content.restored_from.clone_from(&exchange.restored_from);
+            content.empty = None;
+        }
         let data = if keeps_doubt && data.loss.is_some() {
             data
         } else {
@@ -97,6 +108,8 @@ impl State {
             exchanges,
             backups,
             announced,
+            declared,
+            requests,
             ticks,
             restorable,
             content,

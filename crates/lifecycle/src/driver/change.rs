@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use guardian_ledger::announcement::Announcement;
 use guardian_ledger::{
-    Capacity, Expansion, Failures, Holder, Inspection, KnownData, LetIn, Outage, Replacement, Shed, Shutdown, Snapshot, Start,
-    State, TaskRun, TriggeredRule, Turn,
+    Adopted, AnsweredRequest, Capacity, DeclaredBackups, EmptyDatabase, Expansion, Failures, Fingerprint, Holder, Inspection,
+    KnownData, LetIn, Outage, Replacement, Shed, Shutdown, Snapshot, Start, State, TaskRun, TriggeredRule, Turn,
 };
 use jiff::Timestamp;
 
@@ -68,6 +68,24 @@ pub enum Change {
         /// When they were first seen.
         at: Timestamp,
     },
+    /// Records the backups that the policy declares, or that it has none.
+    Declared(Option<Box<DeclaredBackups>>),
+    /// Records that the database waits without data, or no longer does.
+    Empty {
+        /// What it waits for.
+        database: Option<Box<EmptyDatabase>>,
+        /// The UIDs of the PVCs that no server has used.
+        new_volumes: Vec<String>,
+    },
+    /// Records the answer to an annotation.
+    Request {
+        /// The annotation.
+        annotation: &'static str,
+        /// Its value, or `None` if it has been removed.
+        answered: Option<AnsweredRequest>,
+        /// What it brings about.
+        granted: Option<Box<Granted>>,
+    },
     /// Records the identity of the data, or that the data is gone or back.
     Data(Box<KnownData>),
     /// Records that the StatefulSet asks for the turn in its group, has it, or is done.
@@ -122,6 +140,17 @@ pub enum Change {
     NewLife,
 }
 
+/// What a person has asked for by an annotation.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Granted {
+    /// A switchover, which begins when the ledger has the request.
+    Switchover,
+    /// The update to this revision.
+    Update(String),
+    /// The acceptance of this data.
+    Data(Fingerprint),
+}
+
 /// A change of a triggered rule.
 #[derive(Clone, Debug, PartialEq)]
 pub enum RuleChange {
@@ -169,6 +198,21 @@ impl Change {
                 }
             }
             Self::Announced { announcement, at } => announcement.apply(state, *at),
+            Self::Declared(Some(declared)) => state.declared = Some((**declared).clone()),
+            Self::Declared(None) => state.forget_declared_backups(),
+            Self::Empty { database, new_volumes } => {
+                state.content.empty = database.as_deref().cloned();
+                state.volumes.extend(new_volumes.iter().map(|uid| (uid.clone(), Adopted::New)));
+            }
+            Self::Request { annotation, answered, granted } => {
+                state.requests.remove(*annotation);
+                state.requests.extend(answered.clone().map(|answered| ((*annotation).to_owned(), answered)));
+                match granted.as_deref() {
+                    Some(Granted::Update(revision)) => state.update.get_or_insert_default().approved = Some(revision.clone()),
+                    Some(Granted::Data(present)) => drop(state.accept_data(present.clone())),
+                    Some(Granted::Switchover) | None => {}
+                }
+            }
             Self::Data(data) => state.data = (**data).clone(),
             Self::Turn(turn) => state.turn = Some((**turn).clone()),
             Self::Inspection(inspection) => state.inspection = (**inspection).clone(),

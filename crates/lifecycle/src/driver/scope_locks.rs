@@ -27,7 +27,7 @@ impl<'a> ScopeLocks<'a> {
         match self.holder(scenario, episode_id, episode) {
             Some(id) => {
                 let hook = self.open.get(id).map_or("another operation", |open| open.hook.as_str());
-                Err(format!("{hook} is not finished (operation {id})"))
+                Err(format!("it waits until {hook} has finished"))
             }
             None => {
                 self.open.insert(episode_id.clone(), (**episode).clone());

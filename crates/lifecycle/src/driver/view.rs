@@ -121,9 +121,8 @@ impl Decision {
     /// Whether it waits for the answer of a person in the ledger (`guardian adopt`).
     #[must_use]
     pub fn asks_person(&self) -> bool {
-        self.holds
-            .iter()
-            .any(|held| matches!(held.reason, reason::WaitReason::UnknownHistory | reason::WaitReason::BootstrapFailed))
+        use reason::WaitReason::{AwaitsBackup, BootstrapFailed, EmptyDatabase, UnknownHistory};
+        self.holds.iter().any(|held| matches!(held.reason, UnknownHistory | BootstrapFailed | AwaitsBackup | EmptyDatabase))
     }
 
     pub(crate) fn look_again(&mut self, at: Timestamp) {

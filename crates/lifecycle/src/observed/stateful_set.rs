@@ -176,6 +176,8 @@ pub struct Set {
     pub serves: bool,
     /// The reason given by the annotation `stateful-guardian.io/hold` of the set, else of the namespace.
     pub hold: Option<String>,
+    /// The values of the annotations with which a person asks for something.
+    pub requests: BTreeMap<String, String>,
     /// The GitOps tool that manages it.
     pub gitops: Option<GitOps>,
 }

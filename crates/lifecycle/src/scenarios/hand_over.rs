@@ -1,4 +1,5 @@
 //! Runs the `switchover` hook in a pod that holds a role and is to be evicted, for a drain, which the webhook delays, or for a guarded update.
+//! A person can also ask for it by an annotation.
 //!
 //! The eviction waits until the role has left the pod, for [`HAND_OVER`] at most. That long, a hook that fails is tried again, whatever its `retries`:
 //! often the other pods are only not ready for it yet. A hand-over that has ended, successfully or not, is not started again: the ledger remembers
@@ -9,6 +10,7 @@ use std::collections::BTreeMap;
 use guardian_ledger::names::{RECREATE, SWITCHOVER};
 use guardian_ledger::stored_sentences::lifecycle::result_of_run;
 use guardian_ledger::{Episode, Record, Verdict};
+use guardian_objects::names;
 use guardian_policy::{HAND_OVER, Hook, reason};
 use jiff::{SignedDuration, Timestamp};
 
@@ -32,8 +34,19 @@ fn begin(view: &View<'_>, open: &[OpenEpisode<'_>], all: &mut Vec<Next>) {
     let updates = view.ledger.episodes.values().filter(|episode| episode.is_update() && episode.hook == RECREATE);
     let of_updates = updates.filter_map(|episode| Some((episode.start.as_ref()?.pod_uid.as_str(), episode.hand_over?)));
     // Where both wait for the same pod, the time of the update counts.
-    let asked: BTreeMap<&str, Timestamp> = of_drains.chain(of_updates).collect();
+    let asked: BTreeMap<&str, Timestamp> = request(view).into_iter().chain(of_drains).chain(of_updates).collect();
     all.extend(asked.into_iter().filter(|(uid, _)| !holds(open, uid)).filter_map(|(uid, began)| hand_over(view, uid, began)));
+}
+
+/// The UID of the pod that a person has asked to give up its role, and when the controller has granted that.
+fn request<'v>(view: &View<'v>) -> Option<(&'v str, Timestamp)> {
+    let answered = view.ledger.requests.get(names::SWITCHOVER_FROM)?;
+    Some((requested_pod(&answered.value), answered.granted?))
+}
+
+/// The UID in the value of the annotation. What follows a slash only makes the request a new one.
+pub(crate) fn requested_pod(value: &str) -> &str {
+    value.split('/').next().unwrap_or_default()
 }
 
 /// A role is handed over whatever else is in progress in its pod. The drain that needs it waits for 100 s, and then the pod goes with its role and everything
@@ -57,7 +70,7 @@ pub(super) fn has_role(view: &View<'_>, pod: &Pod) -> bool {
 }
 
 /// Why the role cannot be moved away from this pod now.
-pub(super) fn obstacle(view: &View<'_>, pod: &Pod) -> Option<&'static str> {
+pub(crate) fn obstacle(view: &View<'_>, pod: &Pod) -> Option<&'static str> {
     if !has_role(view, pod) {
         return Some("the pod does not have the role");
     }
@@ -85,10 +98,14 @@ fn hand_over(view: &View<'_>, pod_uid: &str, began: Timestamp) -> Option<Next> {
         return Some(Next::Hold { until: Some(until), reason: reason::WaitReason::Quorum, why });
     }
     let start = view.start(*ordinal, pod).filter(|_| view.takes(hook, pod))?;
-    let why = format!("the pod is to be evicted and has the role {role}");
+    let (cause, why) = if request(view) == Some((pod_uid, began)) {
+        (reason::Start::Requested, format!("an annotation asks the pod to give up the role {role}"))
+    } else {
+        (reason::Start::Drained, format!("the pod is to be evicted and has the role {role}"))
+    };
     // The same pod may get the role back, and be drained again. The id differs then, because it contains this time.
     let episode = Episode::about(&pod.name, *ordinal, start, began);
-    Some(attempt::first(view, &episode.of(NAME, SWITCHOVER).because(&reason::Start::Drained, why), hook, pod))
+    Some(attempt::first(view, &episode.of(NAME, SWITCHOVER).because(&cause, why), hook, pod))
 }
 
 fn advance(current: &OpenEpisode<'_>) -> Option<Next> {

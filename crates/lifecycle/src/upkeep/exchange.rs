@@ -22,5 +22,5 @@ pub(crate) fn correct(view: &View<'_>, decision: &mut Decision) {
         decision.holds.clear();
     }
     let why = format!("{}: {}", exchange.progress(), exchange.advice(&view.observed.namespace));
-    decision.hold("exchange", WaitReason::Exchange, why);
+    decision.hold(exchange.kind().noun(), WaitReason::ReplacingData, why);
 }

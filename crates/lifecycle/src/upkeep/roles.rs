@@ -116,8 +116,11 @@ fn report_missing(view: &View<'_>, policy: &Policy, decision: &mut Decision) {
             continue;
         }
         let before =
-            view.ledger.holders.get(role).map(|holder| format!("; {}-{} had it last", observed.set.name, holder.ordinal));
-        let why = format!("no pod has had the role {role} since {since}, on which {by} relies{}", before.unwrap_or_default());
+            view.ledger.holders.get(role).map(|holder| format!(". The last one was {}-{}", observed.set.name, holder.ordinal));
+        let why = format!(
+            "{by} needs a pod with the role {role}, and there has been none since {since:.0}{}",
+            before.unwrap_or_default()
+        );
         decision.hold(NAME, reason::WaitReason::RoleMissing, why);
     }
 }

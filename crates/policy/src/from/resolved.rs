@@ -1,7 +1,7 @@
 //! Parses a policy with `from` after it has been written out.
 
 use super::{Base, ShortForm, WrittenOut};
-use crate::parse::parse_whole;
+use crate::parse::parse_written_out;
 use crate::problem::Invalid;
 use crate::{Data, Origin, Policy};
 
@@ -14,7 +14,7 @@ pub(crate) struct Resolved {
 impl Resolved {
     /// Parses a short form that has been merged into the built-in ConfigMap `built_in`.
     pub(crate) fn parse(name: &str, short: &ShortForm<'_>, long: WrittenOut, built_in: &Data) -> Result<Self, Invalid> {
-        let mut parsed = parse_whole(name, &long.data);
+        let mut parsed = parse_written_out(name, &long.data, Some(short.engine));
         let errors = match &mut parsed {
             Ok(policy) => &mut policy.doubts,
             Err(Invalid(errors)) => errors,

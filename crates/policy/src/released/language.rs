@@ -8,7 +8,8 @@ use crate::tree::Node;
 use crate::{Data, MAX_POLICY_BYTES, size};
 
 /// The keys that the policy language has gained since 0.4.0. A test finds one that is missing here.
-pub(super) const NEWER_KEYS: [&str; 5] = ["acceptedOmissions", "copyOf", "hooks.init.onlyChecks", "inject.inPlace", "stop"];
+pub(super) const NEWER_KEYS: [&str; 6] =
+    ["acceptedOmissions", "backup", "copyOf", "hooks.init.onlyChecks", "inject.inPlace", "stop"];
 
 /// Whether 0.4.0 can read a policy that is valid today.
 #[must_use]

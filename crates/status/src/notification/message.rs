@@ -126,7 +126,18 @@ impl Style {
     }
 }
 
+/// The namespace in the name of a StatefulSet, or in the ID of its problem.
+pub(super) fn namespace_of(name: &str) -> &str {
+    name.split_once('/').map_or("", |(namespace, _)| namespace)
+}
+
 impl Report {
+    /// The namespace that it is about.
+    #[must_use]
+    pub fn namespace(&self) -> &str {
+        namespace_of(&self.id)
+    }
+
     fn headline(&self) -> Vec<String> {
         vec![format!("{} `{}`{}", self.label, self.id, if self.is_critical { " (critical)" } else { "" })]
     }

@@ -1,14 +1,14 @@
 //! The reports about open problems that are due. One report has a cause with its consequences, or all problems of a node's disk.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use guardian_policy::finding::Severity;
 use jiff::{SignedDuration, Timestamp};
 
 use super::Observed;
 use super::format::Change;
-use super::message::Report;
+use super::message::{Report, namespace_of};
 use super::tracked::{AllTracked, Effect, Key, Stage, Tracked, level};
 use crate::problem::{AFTER_RESTART, Entry, Problem};
 
@@ -34,12 +34,17 @@ struct Known<'a> {
     now: Timestamp,
 }
 
-pub(super) fn due(outbox: &AllTracked, by_name: &BTreeMap<String, &dyn Observed>, now: Timestamp) -> Vec<Report> {
-    let mut groups: BTreeMap<(&str, &str), Vec<Known<'_>>> = BTreeMap::new();
+pub(super) fn due(
+    outbox: &AllTracked,
+    by_name: &BTreeMap<String, &dyn Observed>,
+    apart: &BTreeSet<String>,
+    now: Timestamp,
+) -> Vec<Report> {
+    let mut groups: BTreeMap<(&str, &str, Option<&String>), Vec<Known<'_>>> = BTreeMap::new();
     for (name, observed) in by_name {
         for entry in Entry::all(observed.problems()) {
             let node = entry.causes.first().and_then(|cause| cause.subject.node.as_deref());
-            let place = (node.unwrap_or(name), entry.kind.name());
+            let place = (node.unwrap_or(name), entry.kind.name(), apart.get(namespace_of(name)));
             groups.entry(place).or_default().push(Known { name, observed: *observed, entry, outbox, now });
         }
     }

@@ -62,6 +62,11 @@ fn room_for(problem: &Problem) -> usize {
 impl Outbox {
     /// Takes everything that is watched, and returns the reports that are due, the most urgent first.
     pub fn update(&mut self, all: &[&dyn Observed], now: Timestamp) -> Vec<Report> {
+        self.update_apart(all, &BTreeSet::new(), now)
+    }
+
+    /// Like [`Self::update`], but a report about one of the namespaces in `apart` names no other namespace.
+    pub fn update_apart(&mut self, all: &[&dyn Observed], apart: &BTreeSet<String>, now: Timestamp) -> Vec<Report> {
         let now = Timestamp::from_second(now.as_second()).unwrap_or(now);
         let mut by_name: BTreeMap<String, &dyn Observed> = all.iter().map(|observed| (observed.name(), *observed)).collect();
         let mut listed = self.see(&by_name, now);
@@ -77,7 +82,7 @@ impl Outbox {
             }
         }
         self.0.retain(|key, tracked| tracked.stage != Stage::Seen || !ended.contains_key(key));
-        let mut reports = news::due(&self.0, &by_name, now);
+        let mut reports = news::due(&self.0, &by_name, apart, now);
         reports.extend(ends::due(&self.0, &by_name, &ended, now));
         reports
     }

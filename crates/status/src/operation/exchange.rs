@@ -23,8 +23,8 @@ impl SetSummary {
         let down = is_down.then(|| "the database is down".to_owned());
         let which = if all.len() > 1 { "`discard` deletes the files of each of these. As for the last one, " } else { "" };
         Some(Operation {
-            name: "exchange",
-            reason: reason::WaitReason::Exchange.as_str(),
+            name: last.kind().noun(),
+            reason: reason::WaitReason::ReplacingData.as_str(),
             phase,
             since: Some(last.since),
             says: Vec::from_iter(down.into_iter().chain(all.iter().map(Exchange::progress))).join("; "),

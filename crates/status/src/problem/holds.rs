@@ -11,9 +11,12 @@ pub(super) const fn patience(hold: WaitReason) -> Option<SignedDuration> {
         WaitReason::OnHold | WaitReason::UpdateWaits | WaitReason::OtherBudget | WaitReason::NoHook | WaitReason::NoPolicy => {
             None
         }
-        WaitReason::NoWrites | WaitReason::NoFailover | WaitReason::SeparateDatabases | WaitReason::EmptyPrimary => {
-            Some(AFTER_RESTART)
-        }
+        WaitReason::NoWrites
+        | WaitReason::NoFailover
+        | WaitReason::SeparateDatabases
+        | WaitReason::EmptyPrimary
+        | WaitReason::EmptyDatabase
+        | WaitReason::BackupsBlocked => Some(AFTER_RESTART),
         WaitReason::HeldBy
         | WaitReason::NoPod
         | WaitReason::Quorum
@@ -25,7 +28,8 @@ pub(super) const fn patience(hold: WaitReason) -> Option<SignedDuration> {
         | WaitReason::VolumeAttached
         | WaitReason::VolumeGrowing
         | WaitReason::VolumeReplacement
-        | WaitReason::Exchange
+        | WaitReason::ReplacingData
+        | WaitReason::AwaitsBackup
         | WaitReason::PodPending
         | WaitReason::PodTerminating
         | WaitReason::RoleUnknown
@@ -52,6 +56,9 @@ pub(super) const fn facts(hold: WaitReason) -> &'static str {
         WaitReason::RoleContested => "Two pods claim the same role, such as that of the primary.",
         WaitReason::SeparateDatabases => "Two pods are primaries with different data.",
         WaitReason::EmptyPrimary => "The primary has lost its data. It does not start, because a replica still has that data.",
+        WaitReason::AwaitsBackup => "The database has no data, and waits for its newest backup.",
+        WaitReason::EmptyDatabase => "The database has no data, and is not restored. It does not start until a person decides.",
+        WaitReason::BackupsBlocked => "Something keeps the policy's backups or their proofs from running.",
         WaitReason::RoleOutdated => "A pod still claims a role that has moved to another pod.",
         WaitReason::NoWrites => "The database does not accept writes.",
         WaitReason::LoginFailed => "The write check gets no session, so it is unknown whether the database accepts writes.",
@@ -77,7 +84,7 @@ pub(super) const fn facts(hold: WaitReason) -> &'static str {
         WaitReason::TwoBudgets => "Two PodDisruptionBudgets select a pod, so it cannot be evicted.",
         WaitReason::MembersNotCurrent => "The list of members in a pod is out of date.",
         WaitReason::ClusterRestart => "All members have stopped, and it is not known yet which one has the newest data.",
-        WaitReason::Exchange => "A restore or a migration has not ended.",
+        WaitReason::ReplacingData => "A restore or a migration has not ended.",
         WaitReason::UpdateStopped => "The update has stopped, because a pod has not come back or its hook has failed.",
         WaitReason::ApiUnavailable => "The API server does not answer a request of the guardian.",
         WaitReason::PodPending => "A pod has not started.",

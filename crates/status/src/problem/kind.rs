@@ -81,6 +81,8 @@ kinds! {
     BackupFailed = "backup-failed",
     /// The newest backup lacks something that the policy has not accepted.
     BackupIncomplete = "backup-incomplete",
+    /// The backups succeed, but may not bring the database back.
+    BackupAtRisk = "backup-at-risk",
     /// The last success of a step of the backups is too old.
     BackupOverdue = "backup-overdue",
     /// A pod does not start.
@@ -163,7 +165,7 @@ impl Kind {
             | Self::WebhookUnreachable
             | Self::PolicyDeleted
             | Self::Shortage(Shortage::VolumeFull)
-            | Self::Wait(WaitReason::SeparateDatabases | WaitReason::EmptyPrimary)
+            | Self::Wait(WaitReason::SeparateDatabases | WaitReason::EmptyPrimary | WaitReason::EmptyDatabase)
             | Self::Wait(
                 WaitReason::NoWrites
                 | WaitReason::NoFailover
@@ -218,10 +220,14 @@ impl Kind {
             Self::DataInDoubt => "The application may miss data, and a restore replaces what it writes from now on.",
             Self::ReserveUnattended => "The database may stay read-only although there is room.",
             Self::CrashedOnFullVolume => "This pod serves no client.",
-            Self::NoServerStarts => "The application cannot connect.",
+            Self::NoServerStarts | Self::Wait(WaitReason::AwaitsBackup | WaitReason::EmptyDatabase) => {
+                "The application cannot connect."
+            }
             Self::Failover => "Writes fail until a replica has been promoted.",
             Self::BackupFailed
             | Self::BackupIncomplete
+            | Self::BackupAtRisk
+            | Self::Wait(WaitReason::BackupsBlocked)
             | Self::BackupOverdue
             | Self::RepositoryDamaged
             | Self::CronJobsOutdated => OLD_BACKUP,

@@ -322,7 +322,10 @@ fn a_role_that_a_service_selects_and_nobody_has_is_reported_after_a_minute() {
         stage.until("there is one again", |s| s.held_by().is_empty()).await;
     });
     let said = stage.events().into_iter().find(|event| event.contains("RoleMissing")).unwrap_or_default();
-    assert!(said.ends_with("on which the Service writers relies; redis-0 had it last"), "{said}");
+    assert!(
+        said.contains("the Service writers needs a pod with the role") && said.ends_with("The last one was redis-0"),
+        "{said}"
+    );
 }
 
 #[test]

@@ -42,7 +42,7 @@ fn backups_that_are_announced_and_never_run_become_overdue() {
     play(async |stage| {
         stage.at_rest("").await;
         let schedules = [("backup".to_owned(), "0 9 * * * UTC".to_owned())].into();
-        let map = Announcement { schedules, generation: 1 }.manifest("shop", "redis");
+        let map = Announcement { schedules, generation: 1, ..Announcement::default() }.manifest("shop", "redis");
         stage.api.put("v1", "configmaps", "shop", "guardian-backups-redis", map.as_json());
         stage
             .until("the ledger expects backups", |stage| {

@@ -1,30 +1,30 @@
 //! The databases of these tests, and how each one is damaged.
 
 /// A StatefulSet, and what its server understands.
-pub(super) struct Database {
-    pub(super) set: &'static str,
+pub(crate) struct Database {
+    pub(crate) set: &'static str,
     /// A command that prints its manifests.
-    pub(super) manifests: String,
+    pub(crate) manifests: String,
     /// A script that runs the statements `$0`.
-    pub(super) client: &'static str,
-    pub(super) fill: &'static str,
+    pub(crate) client: &'static str,
+    pub(crate) fill: &'static str,
     /// Adds a row.
-    pub(super) write: &'static str,
-    pub(super) digest: &'static str,
+    pub(crate) write: &'static str,
+    pub(crate) digest: &'static str,
     /// A script after which the server cannot start.
-    pub(super) damage: &'static str,
+    pub(crate) damage: &'static str,
     /// Words of the line in its log that names the damage.
-    pub(super) cause: &'static str,
+    pub(crate) cause: &'static str,
 }
 
 impl Database {
     /// Returns this database with the manifests that the given `sed` script has changed.
-    pub(super) fn edited(self, script: &str) -> Self {
+    pub(crate) fn edited(self, script: &str) -> Self {
         Self { manifests: format!("{} | sed '{script}'", self.manifests), ..self }
     }
 }
 
-pub(super) fn postgres() -> Database {
+pub(crate) fn postgres() -> Database {
     Database {
         set: "postgres",
         manifests: "cat examples/postgres-basic/statefulset.yaml".to_owned(),
@@ -39,7 +39,7 @@ pub(super) fn postgres() -> Database {
 }
 
 /// It has its files at the top of the volume.
-pub(super) fn mysql() -> Database {
+pub(crate) fn mysql() -> Database {
     Database {
         set: "mysql",
         manifests: "cat examples/mysql-basic/statefulset.yaml".to_owned(),
@@ -54,7 +54,7 @@ pub(super) fn mysql() -> Database {
 }
 
 /// A primary and a replica, with their files at the top of the volume.
-pub(super) fn mariadb() -> Database {
+pub(crate) fn mariadb() -> Database {
     let with_folder = Database {
         set: "mariadb",
         manifests: "cat engines/mysql-basic/tests/charts/mariadb-replicas.yaml".to_owned(),
@@ -68,7 +68,7 @@ pub(super) fn mariadb() -> Database {
     with_folder.edited("s,/var/lib/mysql/data,/var/lib/mysql,g")
 }
 
-pub(super) fn mongodb() -> Database {
+pub(crate) fn mongodb() -> Database {
     Database {
         set: "mongodb",
         manifests: "cat e2e/tests/cluster/damage/mongodb.yaml".to_owned(),
@@ -82,7 +82,7 @@ pub(super) fn mongodb() -> Database {
 }
 
 /// A primary and a replica.
-pub(super) fn redis() -> Database {
+pub(crate) fn redis() -> Database {
     Database {
         set: "redis",
         manifests: "cat examples/redis-basic/statefulset.yaml".to_owned(),

@@ -142,6 +142,10 @@ async fn check(hidden: &HiddenServer<'_>, expected: &Inventory) -> Result<Invent
     driver.tell("Checking the restored data.");
     let verified = match hidden.database.task(VERIFY, hidden.worker.name())?.read().await {
         Ok((output, _)) => output.lines().last().unwrap_or_default().to_owned(),
+        // `verify` takes an empty database for a failure, but the application may not have written anything before the loss.
+        Err(_) if driver.exchange.is_automatic && !expected.has_rows() && !hidden.inventory(false).await?.has_rows() => {
+            "a database without rows".to_owned()
+        }
         Err(error) => return Err(hidden.worker.explain_exec("`verify`", &error).await),
     };
     let restored = hidden.inventory(false).await?;

@@ -83,12 +83,18 @@ impl Plan {
         let backup = &chosen.backup;
         exchange.replay = Some(Replay { moment: backup.data.time, of: request.of.map(str::to_owned), ..Replay::default() });
         exchange.backup = Some(RestoredBackup { id: backup.id.clone(), has_rows: chosen.inventory.has_rows() });
+        exchange.restored_from = request.of.is_none().then(|| backup.data.installation.clone());
         let mut driver = Driver::new(cluster, namespace, exchange).await?;
         let needed = restore.needed_room(backup.data.bytes, &chosen.inventory);
         let volumes = Box::pin(check(&mut driver, &restore, needed)).await?;
         chosen.require_sound(policy).await?;
         let description = describe(set, &driver.exchange, &chosen, &state, volumes);
         Ok(Self { set: set.clone(), exchange: driver.exchange, chosen, description })
+    }
+
+    /// Marks the restore as that of an empty database, which the scheduler's Job continues after an interruption.
+    pub(crate) fn automatic(self) -> Self {
+        Self { exchange: Exchange { is_automatic: true, ..self.exchange }, ..self }
     }
 
     /// Returns a sentence about the result.

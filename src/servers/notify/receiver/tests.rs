@@ -31,7 +31,7 @@ async fn post(name: &str, status: u16, secret: &[(&str, &str)]) -> (Result<(), S
     for (key, value) in secret {
         std::fs::write(folder.path().join(key), value.replace("PORT", &port).replace("PEM", &identity.cert.pem())).unwrap();
     }
-    let receiver = Receiver { secret: folder.path().to_owned() };
+    let receiver = Receiver::new(folder.path().to_owned());
     let serve = async {
         let (mut stream, _) = listener.accept().await.ok()?;
         let mut read = String::new();
@@ -86,7 +86,7 @@ async fn a_heartbeat_fails_if_the_service_does_not_know_its_check() {
                 .await
                 .unwrap();
         };
-        let receiver = Receiver { secret: folder.path().to_owned() };
+        let receiver = Receiver::new(folder.path().to_owned());
         let (result, ()) = tokio::join!(receiver.beat(), serve);
         assert_eq!(result.is_ok(), is_known, "{answer}: {result:?}");
     }

@@ -210,7 +210,7 @@ fn an_episode_of_another_scenario_keeps_its_scope_and_is_left_alone() {
         assert_eq!((decision.steps.len(), decision.holds.len()), (2 - held, held));
         assert_eq!(
             (decision.holds[0].reason, decision.holds[0].why.as_str()),
-            (WaitReason::HeldBy, format!("{} is not finished (operation another-1)", foreign.hook).as_str())
+            (WaitReason::HeldBy, format!("it waits until {} has finished", foreign.hook).as_str())
         );
         assert_eq!(example.ledger.state.episodes["another-1"], foreign);
     }

@@ -1,0 +1,74 @@
+//! What the controller asks of the scheduler: the backups of the approved policy, and the restore of an empty database.
+//!
+//! Only a user who may run commands in the pods can write a ledger, which is also who may approve a policy. The scheduler trusts it no further.
+
+use guardian_policy::BackupPlan;
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use crate::{Exchange, Rest, State};
+
+/// The key `backup` of the last policy that was in force.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct DeclaredBackups {
+    /// What the policy says.
+    pub plan: BackupPlan,
+    /// Since when it has named this repository.
+    pub since: Timestamp,
+    /// What a newer guardian added.
+    #[serde(flatten)]
+    pub rest: Rest,
+}
+
+/// A database whose pods wait in their init containers, because they have no data.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct EmptyDatabase {
+    /// When the controller noticed that.
+    pub since: Timestamp,
+    /// Whether the ledger knew of data then. The lost data may be newer than any backup, so a person decides.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub had_data: bool,
+    /// Whether the controller wants the newest backup to be restored.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub wants_restore: bool,
+    /// Why the last attempt has restored nothing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub obstacle: Option<String>,
+    /// What a newer guardian added.
+    #[serde(flatten)]
+    pub rest: Rest,
+}
+
+impl State {
+    /// Whether the Job that restores an empty database has something to do.
+    #[must_use]
+    pub fn needs_automatic_restore(&self) -> bool {
+        match self.open_exchange() {
+            Some(exchange) => exchange.is_own_automatic_restore(),
+            None => self.content.empty.as_ref().is_some_and(|empty| empty.wants_restore),
+        }
+    }
+
+    /// Lets the pods that were created until this time start without data.
+    pub fn allow_empty_start(&mut self, until: Timestamp) {
+        self.data.empty_start_allowed = Some(until);
+        self.content.empty = None;
+    }
+
+    /// Stops expecting the backups that a policy has declared.
+    pub fn forget_declared_backups(&mut self) {
+        self.declared = None;
+        self.forget_schedules();
+    }
+}
+
+impl Exchange {
+    /// Whether the scheduler's Job may carry it out. That Job can read the whole repository, so a forged record must not name the
+    /// backups of another database.
+    #[must_use]
+    pub fn is_own_automatic_restore(&self) -> bool {
+        self.is_automatic && self.replay.as_ref().is_some_and(|replay| replay.of.is_none())
+    }
+}

@@ -1,0 +1,87 @@
+//! `guardian restore job`: the command of the Jobs that restore a database whose policy declares its backups.
+
+use guardian_backup::choice;
+use guardian_backup::exchange::VolumeChoices;
+use guardian_backup::stored::Hosts;
+
+use super::time::until;
+use crate::cli::flags::target::{Target, WithoutVolumes};
+use crate::ops::backup::empty_database;
+use crate::ops::backup::postgres::restore::{Request, Until};
+use crate::ops::backup::postgres::source::Source;
+use crate::ops::backup::restic::Restic;
+use crate::ops::exchange::dump::{self, Plan};
+use crate::ops::exchange::restore::{self, Replacement};
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::printable;
+use crate::plumbing::runner::Runner;
+use crate::plumbing::set::Set;
+
+/// Restore in place of the present files, which are set aside. Without a backup or a moment, list what can be restored
+#[derive(Debug, clap::Args)]
+pub(in crate::cli) struct Args {
+    #[command(flatten)]
+    target: Target,
+    /// The dump to load: `latest`, or its ID
+    #[arg(long, env = "BACKUP", conflicts_with = "to_time")]
+    backup: Option<String>,
+    /// The moment to which PostgreSQL returns, or `latest`
+    #[arg(long, env = "TO_TIME", value_parser = until)]
+    to_time: Option<Until>,
+    /// Load the dump although a member still runs, which has newer data
+    #[arg(long, env = "ACCEPT_DATA_LOSS")]
+    accept_data_loss: bool,
+    /// Restore the newest backup, but only if the database waits without data
+    #[arg(long)]
+    if_empty: bool,
+    /// A further volume of the pods whose files are all the database's
+    #[arg(long = "data-volume", value_name = "NAME")]
+    data_volumes: Vec<String>,
+    #[command(flatten)]
+    without: WithoutVolumes,
+}
+
+impl Args {
+    pub(super) fn run(&self, connection: &Connection) -> Result<(), Failure> {
+        let volumes = VolumeChoices { data: &self.data_volumes, without: &self.without.volumes };
+        let result = self.target.open(connection, async |set| match (&self.backup, self.to_time) {
+            _ if self.if_empty => Box::pin(empty_database::restore(&set, volumes)).await,
+            (Some(backup), _) => {
+                Box::pin(load(set, &dump::Request { backup, of: None, volumes, accepts_loss: self.accept_data_loss })).await
+            }
+            (None, Some(until)) => Box::pin(replay(&set, until)).await,
+            (None, None) => list(&set).await,
+        })?;
+        result.lines().for_each(|line| anstream::println!("{}", printable(line)));
+        Ok(())
+    }
+}
+
+async fn load(set: Set, request: &dump::Request<'_>) -> Result<String, Failure> {
+    if let Some(result) = dump::repeat(&set, request).await? {
+        return Ok(result);
+    }
+    let plan = Plan::of(&Runner::of(set).await?, request).await?;
+    plan.description.iter().for_each(|line| say!("{line}"));
+    plan.run().await
+}
+
+async fn replay(set: &Set, until: Until) -> Result<String, Failure> {
+    let source = Source { cluster: &set.cluster, namespace: &set.namespace, set: set.name(), of: None, installation: "" };
+    let request = Request { source, until, keeps_subscriptions: false, ignores_failed_proofs: false };
+    if let Some(result) = restore::repeat(&request).await? {
+        return Ok(result);
+    }
+    let replacement = Replacement::plan(&request).await?;
+    replacement.description().iter().for_each(|line| say!("{line}"));
+    replacement.run().await
+}
+
+async fn list(set: &Set) -> Result<String, Failure> {
+    let restic = Restic::default();
+    let dumps = choice::offer(&restic.list(&Hosts::of(&set.full_name())).await?);
+    let windows = restic.archive(&set.full_name()).await?.with_rescued_logs().window_lines();
+    let or_none = |lines: String| if lines.is_empty() { " none".to_owned() } else { lines };
+    Ok(format!("The newest dumps, for BACKUP:{}\nThe moments, for TO_TIME:{}", or_none(dumps), or_none(windows)))
+}
