@@ -102,7 +102,7 @@ impl Database<'_> {
         let settings = &self.site.definition.settings;
         let proof = ProofOptions {
             keep: plan.keep.at_least(settings.keep_at_least),
-            point_in_time: plan.point_in_time,
+            point_in_time: plan.point_in_time.map(|days| days.max(settings.keep_at_least.days.unwrap_or_default())),
             tests_isolation: !settings.proofs.skip_isolation_test,
             shares_namespace: true,
             storage_class: settings.proofs.storage_class.clone(),
@@ -130,7 +130,8 @@ impl Database<'_> {
     #[must_use]
     pub fn announcement(&self) -> Announcement {
         let announcement = timetable::announcement(&self.entries(), &self.declared.plan.time_zone);
-        Announcement { repository: Some(self.declared.plan.repository.clone()), ..announcement }
+        let source = Some(self.site.definition.settings.source.clone());
+        Announcement { repository: Some(self.declared.plan.repository.clone()), source, ..announcement }
     }
 
     /// Whether it has started, so that a backup would find a server.
@@ -194,6 +195,13 @@ fn mark(metadata: &mut ObjectMeta, owner: &str) {
 #[must_use]
 pub fn owner(metadata: &ObjectMeta) -> Option<&str> {
     metadata.annotations.as_ref()?.get(names::SCHEDULED_FOR).map(String::as_str)
+}
+
+/// `NAMESPACE/NAME` of the repository that a CronJob uses.
+#[must_use]
+pub fn repository_of(cron_job: &CronJob) -> Option<String> {
+    let pod = cron_job.spec.as_ref()?.job_template.spec.as_ref()?.template.spec.as_ref()?;
+    Some(format!("{}/{}", cron_job.metadata.namespace.as_ref()?, pod.service_account_name.as_ref()?))
 }
 
 /// Why a CronJob does not run, as a sentence.

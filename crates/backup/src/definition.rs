@@ -19,6 +19,8 @@ use crate::stored::{CLUSTER_VARIABLE, SOURCE_VARIABLE};
 pub const KEY: &str = "repository.yaml";
 /// The longest name that leaves room for those of the repository's own objects.
 const LONGEST_NAME: usize = 40;
+/// The most bytes of a definition.
+const LONGEST_TEXT: usize = 64 << 10;
 
 /// A repository that an administrator has set up.
 #[derive(Clone, Debug)]
@@ -83,6 +85,11 @@ pub fn proofs_of(namespace: &str) -> String {
     format!("{namespace}-proofs")
 }
 
+/// Removes from the data of a ConfigMap what no definition has, so that a watch need not keep it.
+pub fn keep_known(data: &mut BTreeMap<String, String>) {
+    data.retain(|key, text| key == KEY && text.len() <= LONGEST_TEXT);
+}
+
 impl Definition {
     /// Reads the data of the ConfigMap with this name.
     ///
@@ -94,7 +101,8 @@ impl Definition {
     }
 
     fn of_text(namespace: &str, name: &str, text: Option<&String>) -> Result<Self, String> {
-        let text = text.ok_or_else(|| format!("its ConfigMap has no key {KEY}"))?;
+        let text = text.filter(|text| text.len() <= LONGEST_TEXT);
+        let text = text.ok_or_else(|| format!("its ConfigMap has no key {KEY} of at most {} KiB", LONGEST_TEXT >> 10))?;
         if !is_dns_label(name) || name.len() > LONGEST_NAME {
             return Err(format!("its name must have at most {LONGEST_NAME} of a-z, 0-9 and -"));
         }

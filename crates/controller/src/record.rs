@@ -10,7 +10,6 @@ use guardian_cluster::set_key::SetKey;
 use guardian_ledger::{Record, ReportedWait, Verdict};
 use guardian_lifecycle::{Observed, RunEnd};
 use guardian_policy::reason;
-use kube::api::ObjectMeta;
 
 use super::events::{EventContent, Events, Sent, hash, object, sent};
 use super::metrics::Metrics;

@@ -19,6 +19,7 @@ const PREFIXES: [&str; 2] = ["guardian-backups-", "guardian-snapshot-proofs-"];
 const GENERATION: &str = "generation";
 /// Only the scheduler's ConfigMaps have this key.
 pub const REPOSITORY: &str = "repository";
+const SOURCE: &str = "source";
 const PROBLEM: &str = "problem";
 /// The most characters of a problem.
 const LONGEST_PROBLEM: usize = 900;
@@ -35,6 +36,9 @@ pub struct Announcement {
     /// `NAMESPACE/NAME` of the repository, if the scheduler keeps the CronJobs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub repository: Option<String>,
+    /// The name under which that repository stores this cluster's backups.
+    #[serde(skip)]
+    pub source: Option<String>,
     /// What keeps them from running, as far as the scheduler knows.
     #[serde(skip)]
     pub problem: Option<String>,
@@ -55,7 +59,8 @@ pub fn set_of(name: &str) -> Option<&str> {
 impl Announcement {
     /// Removes from the data of a ConfigMap what no announcement has, so that a watch need not keep it.
     pub fn keep_known(data: &mut BTreeMap<String, String>) {
-        let is_known = |key: &str| [GENERATION, REPOSITORY].contains(&key) || STEPS.iter().any(|(_, known)| key == *known);
+        let is_known =
+            |key: &str| [GENERATION, REPOSITORY, SOURCE].contains(&key) || STEPS.iter().any(|(_, known)| key == *known);
         data.retain(|key, value| {
             is_known(key) && value.len() <= 200 || key == PROBLEM && value.chars().count() <= LONGEST_PROBLEM
         });
@@ -71,6 +76,7 @@ impl Announcement {
                 schedules: STEPS.into_iter().filter_map(schedule).collect(),
                 generation,
                 repository: data.get(REPOSITORY).cloned(),
+                source: data.get(SOURCE).cloned(),
                 problem: data.get(PROBLEM).cloned(),
             }
         };
@@ -93,6 +99,7 @@ impl Announcement {
         let mut data: BTreeMap<String, String> = STEPS.into_iter().filter_map(entry).collect();
         data.insert(GENERATION.to_owned(), self.generation.to_string());
         data.extend(self.repository.clone().map(|name| (REPOSITORY.to_owned(), name)));
+        data.extend(self.source.clone().map(|name| (SOURCE.to_owned(), name)));
         data.extend(self.problem.as_ref().map(|why| (PROBLEM.to_owned(), why.chars().take(LONGEST_PROBLEM).collect())));
         let [of_backups, of_snapshots] = names(set);
         let name = if self.schedules.contains_key(BACKUP) || self.repository.is_some() { of_backups } else { of_snapshots };

@@ -14,8 +14,11 @@ use crate::{Exchange, Rest, State};
 pub struct DeclaredBackups {
     /// What the policy says.
     pub plan: BackupPlan,
-    /// Since when it has named this repository.
+    /// Since when it has named this repository, and that has had this source.
     pub since: Timestamp,
+    /// The name under which the repository stores this cluster's backups.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub source: Option<String>,
     /// What a newer guardian added.
     #[serde(flatten)]
     pub rest: Rest,
@@ -60,6 +63,7 @@ impl State {
     /// Stops expecting the backups that a policy has declared.
     pub fn forget_declared_backups(&mut self) {
         self.declared = None;
+        self.declines_backups = true;
         self.forget_schedules();
     }
 }

@@ -237,6 +237,9 @@ pub struct State {
     /// The backups that its policy declares.
     #[serde(default, rename = "declaredBackups", skip_serializing_if = "Option::is_none")]
     pub declared: Option<DeclaredBackups>,
+    /// Whether a policy in force has ended the declared backups. A ledger that is merely new does not say so.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub declines_backups: bool,
     /// The requests that have been answered, by their annotation.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub requests: BTreeMap<String, AnsweredRequest>,

@@ -8,6 +8,7 @@ pub(crate) mod tests;
 
 use guardian_ledger::{Adopted, EmptyDatabase};
 use guardian_objects::names;
+use guardian_policy::Policy;
 use guardian_policy::reason::WaitReason;
 use jiff::{SignedDuration, Timestamp};
 
@@ -24,20 +25,34 @@ const LOOK_AGAIN: SignedDuration = SignedDuration::from_secs(2);
 /// Whether the pod of this ordinal must not start unless it has data.
 pub(crate) fn holds(view: &View<'_>, ordinal: u32) -> bool {
     let observed = view.observed;
-    let Some(policy) = view.policy.filter(|policy| policy.restores_if_empty()) else { return false };
+    // A policy that is deleted or invalid must not let a waiting database start.
+    let still_waits = view.ledger.content.empty.is_some() && view.ledger.leaving.is_none();
+    if !view.policy.map_or(still_waits, Policy::restores_if_empty) {
+        return false;
+    }
     let is_allowed = |pod: &Pod| view.ledger.data.empty_start_allowed.is_some_and(|until| pod.created <= until);
     if observed.pods.get(&ordinal).is_some_and(|pod| pod.init.is_none() || is_allowed(pod)) || has_running_member(view) {
         return false;
     }
-    policy.hooks.position.is_none()
-        || !observed.set.ordinals.clone().any(|ordinal| data_origin::may_have_member_data(view, ordinal))
+    has_reported_no_data(view, ordinal) || !may_have_data(view)
+}
+
+/// Whether the controller has to assume that a volume has data. Without the hook `position`, such a pod starts by itself.
+fn may_have_data(view: &View<'_>) -> bool {
+    let is_unchecked = |ordinal| data_origin::may_have_member_data(view, ordinal) && !has_reported_no_data(view, ordinal);
+    view.policy.is_some_and(|policy| policy.hooks.position.is_some()) && view.observed.set.ordinals.clone().any(is_unchecked)
+}
+
+/// Whether the hook `position` has found no data in the pod that waits now.
+fn has_reported_no_data(view: &View<'_>, ordinal: u32) -> bool {
+    let init = view.observed.pods.get(&ordinal).and_then(|pod| pod.init.as_ref());
+    let answer = view.ledger.restart.as_ref().and_then(|restart| restart.answers.get(&ordinal));
+    answer.zip(init).is_some_and(|(answer, init)| answer.container_id == init.id && answer.position.is_none())
 }
 
 /// An empty pod then starts as a replica. A pod that is being deleted may have lost its volume too.
 fn has_running_member(view: &View<'_>) -> bool {
-    let observed = view.observed;
-    observed.staying().any(|(_, pod)| pod.has_run() && !pod.terminating())
-        || observed.group.others.iter().any(|other| other.rank.1)
+    view.observed.staying().any(|(_, pod)| pod.has_run() && !pod.terminating())
 }
 
 /// Records that the database is empty or no longer is, and says what it waits for.
@@ -71,7 +86,7 @@ pub(crate) fn correct(view: &View<'_>, decision: &mut Decision) {
 /// The time from which it is certain that the first pod waits without data.
 fn certainly_empty_from(view: &View<'_>) -> Option<Timestamp> {
     let (ordinal, pod) = view.observed.staying().next().filter(|(ordinal, pod)| holds(view, *ordinal) && !pod.terminating())?;
-    let began = pod.init.as_ref()?.running_since?;
+    let began = pod.init.as_ref()?.running_since.filter(|_| !may_have_data(view))?;
     let is_new = view.observed.set.has_volumes && data_origin::of_data(view, ordinal, pod) == DataOrigin::New;
     Some(if is_new { began } else { later(began, CHECKED_WITHIN) })
 }
@@ -87,6 +102,15 @@ fn reason_to_ask(view: &View<'_>, empty: &EmptyDatabase) -> Option<String> {
     let observed = view.observed;
     if empty.had_data {
         return Some("it has had data in this namespace, which may be newer than its backups".to_owned());
+    }
+    if let Some(other) = observed.group.others.iter().find(|other| other.rank.1) {
+        return Some(format!(
+            "the StatefulSet {} of its group has a primary, whose data may be newer than the backups",
+            other.name
+        ));
+    }
+    if view.policy.is_none() {
+        return Some("its policy is not in force".to_owned());
     }
     if let Some(replica) = observed.group.others.iter().find_map(|other| other.replica_with_data.as_ref()) {
         return Some(format!("the replica {replica} has data, which may be newer than the backups"));

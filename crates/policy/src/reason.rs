@@ -248,7 +248,7 @@ reasons! {
 }
 
 impl WaitReason {
-    /// Whether a switchover, an update or a `rejoin` causes this wait although all goes well. It is a warning only if it lasts.
+    /// Whether a first start, a switchover, an update or a `rejoin` causes this wait although all goes well. It is a warning only if it lasts.
     #[must_use]
     pub const fn is_routine(self) -> bool {
         matches!(
@@ -258,6 +258,8 @@ impl WaitReason {
                 | Self::UpdateWaits
                 | Self::RoleOutdated
                 | Self::RoleMissing
+                | Self::RoleUnknown
+                | Self::NoWrites
                 | Self::FailoverUnready
                 | Self::MembersNotCurrent
                 | Self::AwaitsBackup

@@ -129,6 +129,7 @@ impl Site<'_> {
 
     async fn delete_namespace(&self) -> Outcome {
         self.expect_loss().await?;
-        self.shell("kubectl delete namespace shop").await?.ok().map(drop)
+        // A rebuilt cluster has no Jobs either.
+        self.shell("kubectl delete namespace shop; kubectl -n backups delete jobs --all").await?.ok().map(drop)
     }
 }

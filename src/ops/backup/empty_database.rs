@@ -105,22 +105,27 @@ async fn newest_data(set: &Set) -> Result<Stored, Failure> {
     let database = set.full_name();
     let hosts = Hosts::of(&database);
     let archive = postgres::host(&database);
-    let snapshots = Restic::default().snapshots(&[&hosts.all()[..], &[&archive]].concat()).await?;
+    let repository = Restic::default();
+    let snapshots = repository.snapshots(&[&hosts.all()[..], &[&archive]].concat()).await?;
+    if repository.has_left_out_snapshot.get() {
+        return Err("a snapshot in the repository cannot be read, and it may be the newest backup. Run `restic check`".into());
+    }
     let source = restic::source().ok_or("this Job has no source, which only the definition of a repository gives it")?;
     Ok(empty_database::choose(&snapshots, &database, &source, now())?)
 }
 
 async fn start_empty(set: &Set) -> Result<String, Failure> {
-    let result = "the repository has no backup of this database, so it starts empty";
+    let source = restic::source().unwrap_or_default().name;
+    let result = format!("the repository has no backup of this database from the source `{source}`, so it starts empty");
     let created = set.view().await?.pods.values().filter_map(|pod| pod.object_meta().creation_timestamp).map(|time| time.0).max();
     set.note(|ledger| {
         if ledger.state.needs_automatic_restore() {
             ledger.state.allow_empty_start(created.unwrap_or_default());
-            ledger.record(&ledger::decision("restore", &reason::Start::FirstStart, Verdict::Noted, result.to_owned()));
+            ledger.record(&ledger::decision("restore", &reason::Start::FirstStart, Verdict::Noted, result.clone()));
         }
     })
     .await?;
-    Ok(result.to_owned())
+    Ok(result)
 }
 
 /// Whether the controller wants the restore, and each pod has found its volumes empty.

@@ -50,6 +50,8 @@ pub(crate) struct Restic {
     is_damaged: Cell<Option<bool>>,
     /// Whether a file could not be read, for whatever reason.
     pub(super) has_failed_to_read: Cell<bool>,
+    /// Whether a list of snapshots has lacked one that could not be read.
+    pub(super) has_left_out_snapshot: Cell<bool>,
     /// A temporary repository on this machine, in place of the one that the environment names.
     local: Option<PathBuf>,
 }
@@ -111,7 +113,10 @@ impl Restic {
             output.clear();
             match self.run(&arguments, &mut output, &self.stop).await {
                 Err(error) if error.problem != Problem::Omitted(Omission::One) => return Err(error.into()),
-                Err(error) if is_last => say!("Warning: a snapshot is left out. Run `restic check`. {}", error.messages),
+                Err(error) if is_last => {
+                    self.has_left_out_snapshot.set(true);
+                    say!("Warning: a snapshot is left out. Run `restic check`. {}", error.messages);
+                }
                 Err(_) => {}
                 Ok(()) => break,
             }

@@ -5,8 +5,10 @@ use std::sync::Arc;
 
 use futures::future;
 use futures::stream::{self, BoxStream, StreamExt as _};
+use guardian_backup::definition;
 use guardian_cluster::errors;
 use guardian_cluster::ledger::LEDGER;
+use guardian_ledger::announcement::Announcement;
 use guardian_ledger::{STATE_KEY, announcement};
 use guardian_objects::names;
 use k8s_openapi::api::apps::v1::StatefulSet;
@@ -23,6 +25,9 @@ use serde::de::DeserializeOwned;
 const PAGE: u32 = 25;
 /// Load balancers close an idle connection after 30 s.
 const WATCH_TIMEOUT: u32 = 25;
+
+/// A ledger without these fields says nothing to the scheduler.
+const ABOUT_BACKUPS: [&str; 2] = ["\"declaredBackups\"", "\"declinesBackups\""];
 
 pub(super) struct Caches {
     /// The enabled namespaces.
@@ -46,11 +51,19 @@ impl Caches {
             namespaces: watch(client, Some(names::ENABLED), &mut streams, |_| {}),
             sets: watch(client, None, &mut streams, |set: &mut PartialObjectMeta<StatefulSet>| set.metadata.annotations = None),
             ledgers: watch(client, Some(LEDGER), &mut streams, |map: &mut ConfigMap| {
-                let declares = |key: &String, text: &mut String| key == STATE_KEY && text.contains("\"declaredBackups\"");
+                keep_only_data(map);
+                let declares =
+                    |key: &String, text: &mut String| key == STATE_KEY && ABOUT_BACKUPS.iter().any(|field| text.contains(field));
                 map.data.iter_mut().for_each(|data| data.retain(declares));
             }),
-            announcements: watch(client, Some(announcement::LABEL), &mut streams, |_| {}),
-            repositories: watch(client, Some(names::REPOSITORY), &mut streams, |_| {}),
+            announcements: watch(client, Some(announcement::LABEL), &mut streams, |map: &mut ConfigMap| {
+                keep_only_data(map);
+                map.data.iter_mut().for_each(Announcement::keep_known);
+            }),
+            repositories: watch(client, Some(names::REPOSITORY), &mut streams, |map: &mut ConfigMap| {
+                keep_only_data(map);
+                map.data.iter_mut().for_each(definition::keep_known);
+            }),
             cron_jobs: watch(client, Some(names::SCHEDULED), &mut streams, |_| {}),
             jobs: watch(client, Some(names::SCHEDULED), &mut streams, |job: &mut Job| job.spec = None),
         };
@@ -69,6 +82,12 @@ impl Caches {
             self.jobs.wait_until_ready(),
         );
     }
+}
+
+/// Anybody can label a ConfigMap, so its other parts must not fill the scheduler's memory.
+fn keep_only_data(map: &mut ConfigMap) {
+    map.metadata.annotations = None;
+    map.binary_data = None;
 }
 
 /// The object with this name in a namespace.

@@ -41,12 +41,12 @@ struct Round {
     jobs: BTreeMap<String, Vec<Arc<Job>>>,
     /// The CronJobs that are wanted.
     cron_jobs: BTreeSet<Key>,
-    /// The databases whose CronJobs stay as they are, because a mistake must not end their backups.
-    untouched: BTreeSet<String>,
+    /// The databases of which all wanted CronJobs are known. Those of the others stay, because a mistake must not end their backups.
+    decided: BTreeSet<String>,
     /// The databases that want point-in-time recovery.
     archived: BTreeSet<String>,
-    /// The ConfigMaps that are wanted.
-    announcements: BTreeSet<Key>,
+    /// The databases whose policies have ended their backups.
+    declined: BTreeSet<String>,
     failures: BTreeSet<String>,
 }
 
@@ -125,14 +125,13 @@ impl<'a> Scheduler<'a> {
         };
         let Some(data) = ledger.data.as_ref().filter(|data| !data.is_empty() && self.is_enabled(&namespace)) else { return };
         let [map, _] = announcement::names(set);
-        round.announcements.insert((namespace.clone(), map.clone()));
-        let Ok(state) = Ledger::read(data).map(|ledger| ledger.state) else {
-            round.untouched.insert(format!("{namespace}/{set}"));
-            return;
+        let Ok(state) = Ledger::read(data).map(|ledger| ledger.state) else { return };
+        let Some(declared) = &state.declared else {
+            return round.declined.extend(state.declines_backups.then(|| format!("{namespace}/{set}")));
         };
-        let Some(declared) = &state.declared else { return };
         // The controller reports that the database also has the manifests of `guardian backup schedule`.
         if get(&self.caches.announcements, &namespace, &map).is_some_and(|stored| !is_of_scheduler(&stored)) {
+            round.decided.insert(format!("{namespace}/{set}"));
             return;
         }
         let original = Original { namespace: &namespace, set, installation: self.installation };
@@ -163,10 +162,7 @@ impl<'a> Scheduler<'a> {
             || Err(format!("there is no repository {repository}. An administrator sets it up as docs/repositories.md shows"));
         let definition = match round.definitions.get(repository).cloned().unwrap_or_else(missing) {
             Ok(definition) => definition,
-            Err(why) => {
-                round.untouched.insert(format!("{namespace}/{set}"));
-                return refusal(why);
-            }
+            Err(why) => return refusal(why),
         };
         if !definition.settings.namespaces.contains(namespace) {
             return refusal(format!(
@@ -186,11 +182,9 @@ impl<'a> Scheduler<'a> {
         let suspension = wanted.iter().find_map(|cron_job| declared::suspension(&*stored(&cron_job.name_any())?));
         round.cron_jobs.extend(wanted.iter().map(key));
         for cron_job in &wanted {
-            if let Err(error) = self.writer.cron_job(cron_job).await {
-                round.untouched.insert(database.full_name());
-                return Err(Obstacles::explain(error, home));
-            }
+            self.writer.cron_job(cron_job).await.map_err(|error| Obstacles::explain(error, home))?;
         }
+        round.decided.insert(database.full_name());
         if let Some(why) = self.obstacles.of_backups(database).await? {
             return Ok(Some(why));
         }
@@ -205,17 +199,33 @@ impl<'a> Scheduler<'a> {
     async fn remove_unwanted(&mut self, round: &mut Round) {
         for cron_job in self.caches.cron_jobs.state() {
             let owner = declared::owner(&cron_job.metadata).unwrap_or_default();
-            if !round.cron_jobs.contains(&key(&*cron_job)) && !round.untouched.contains(owner) {
+            if !round.cron_jobs.contains(&key(&*cron_job)) && self.may_remove(&cron_job, round) {
                 let removed = self.remove(&cron_job, round.archived.contains(owner)).await;
                 round.note(removed);
             }
         }
         for map in self.caches.announcements.state() {
-            if is_of_scheduler(&map) && !round.announcements.contains(&key(&*map)) && self.is_enabled(&key(&*map).0) {
+            let (namespace, name) = key(&*map);
+            let has_ended = announcement::set_of(&name).is_some_and(|set| self.has_ended(&namespace, set, round));
+            if is_of_scheduler(&map) && has_ended {
                 round.note(self.writer.delete(&*map).await);
             }
         }
         self.writer.forget_all_but(&round.cron_jobs);
+    }
+
+    /// Whether the StatefulSet is gone, or its policy no longer declares backups.
+    fn has_ended(&self, namespace: &str, set: &str, round: &Round) -> bool {
+        get(&self.caches.sets, namespace, set).is_none() || round.declined.contains(&format!("{namespace}/{set}"))
+    }
+
+    /// Whether it is certain that a CronJob is not wanted, which this round has not applied.
+    fn may_remove(&self, cron_job: &CronJob, round: &Round) -> bool {
+        let owner = declared::owner(&cron_job.metadata).unwrap_or_default();
+        let Some((namespace, set)) = owner.split_once('/') else { return true };
+        let definition = declared::repository_of(cron_job).and_then(|name| round.definitions.get(&name)?.as_ref().ok());
+        let is_forbidden = definition.is_some_and(|definition| !definition.settings.namespaces.contains(namespace));
+        is_forbidden || round.decided.contains(owner) || self.has_ended(namespace, set, round)
     }
 
     async fn remove(&self, cron_job: &CronJob, is_still_archived: bool) -> Result<(), Failure> {

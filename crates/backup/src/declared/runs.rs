@@ -55,8 +55,13 @@ impl Database<'_> {
         first_runs.map(|entry| self.first_run(entry)).collect()
     }
 
+    /// Since when the repository should have had the present data. After a restore, its newest backup has the data that was replaced.
+    fn since(&self) -> Timestamp {
+        self.state.exchanges.iter().filter_map(|exchange| exchange.opened).fold(self.declared.since, Timestamp::max)
+    }
+
     fn lacks_first(&self, work: Work, now: Timestamp) -> bool {
-        let since = self.declared.since;
+        let since = self.since();
         let has_succeeded = |step| self.state.backups.get(step).is_some_and(|run| run.succeeded >= Some(since));
         let has_base = self.state.restorable.as_ref().is_some_and(|window| window.to >= since);
         match work {
@@ -73,7 +78,7 @@ impl Database<'_> {
     fn first_run(&self, Entry { work, mut arguments, switches, deadline, .. }: Entry) -> Run {
         arguments.extend((work == Work::Proof).then(|| UNLESS_EMPTY.to_owned()));
         let worker = Worker { switches, ..self.site.worker(&self.name(&format!("first-{}", work.name())), arguments) };
-        let mut run = self.run(&worker, work.name(), self.declared.since);
+        let mut run = self.run(&worker, work.name(), self.since());
         if let Some(spec) = &mut run.job.spec {
             spec.active_deadline_seconds = i64::try_from(deadline.as_secs()).ok();
         }
@@ -82,7 +87,9 @@ impl Database<'_> {
 
     fn run(&self, worker: &Worker, work: &'static str, since: Timestamp) -> Run {
         let mut job = worker.job();
-        let digest = sha256::digits([json!([job.spec, self.state.set_uid, self.declared.since]).to_string()], 8);
+        // The Job of a restore stays the same while it opens the database.
+        let begun = if work == RESTORE { self.declared.since } else { since };
+        let digest = sha256::digits([json!([job.spec, self.state.set_uid, begun]).to_string()], 8);
         self.mark_job(&mut job.metadata, work);
         job.metadata.annotations.get_or_insert_default().insert(DIGEST.to_owned(), digest);
         Run { job, since, work }

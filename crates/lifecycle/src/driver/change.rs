@@ -198,7 +198,10 @@ impl Change {
                 }
             }
             Self::Announced { announcement, at } => announcement.apply(state, *at),
-            Self::Declared(Some(declared)) => state.declared = Some((**declared).clone()),
+            Self::Declared(Some(declared)) => {
+                state.declared = Some((**declared).clone());
+                state.declines_backups = false;
+            }
             Self::Declared(None) => state.forget_declared_backups(),
             Self::Empty { database, new_volumes } => {
                 state.content.empty = database.as_deref().cloned();

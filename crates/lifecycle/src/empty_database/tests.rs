@@ -1,8 +1,13 @@
+use guardian_ledger::Answer;
+use guardian_ledger::Position;
+use guardian_ledger::Restart;
 use guardian_ledger::{Fingerprint, Ledger};
 
 use super::*;
 use crate::GroupMember;
 use crate::observed::Container;
+use crate::start_gate::MayStart;
+use crate::start_gate::entry;
 use crate::tests::example::{Example, policy_of};
 
 /// A StatefulSet that was just applied to a rebuilt cluster. Its first pod waits in its init container.
@@ -49,7 +54,9 @@ fn data_that_may_be_newer_than_the_backups_needs_a_person() {
     let mut with_old_volume = rebuilt();
     with_old_volume.new_volume(1);
     with_old_volume.observed.volumes.get_mut(&1).unwrap().created = Timestamp::UNIX_EPOCH;
-    for mut example in [with_replica, with_old_volume] {
+    let mut with_other_primary = rebuilt();
+    with_other_primary.observed.group.others = vec![GroupMember { rank: (0, true), ..GroupMember::default() }];
+    for mut example in [with_replica, with_old_volume, with_other_primary] {
         assert!(settle(&mut example).contains(&WaitReason::EmptyDatabase));
         assert!(!example.ledger.state.needs_automatic_restore());
     }
@@ -75,4 +82,29 @@ fn accepting_the_data_lets_this_pod_start_empty_and_no_later_one() {
     wait_again(&mut example);
     settle(&mut example);
     assert!(example.ledger.state.content.empty.is_some());
+}
+
+#[test]
+fn a_waiting_database_goes_on_waiting_without_its_policy() {
+    let mut example = rebuilt();
+    settle(&mut example);
+    example.policy = None;
+    example.later(600);
+    settle(&mut example);
+    assert_eq!(entry(&example.observed, None, &example.ledger.state, 0), MayStart::No);
+}
+
+#[test]
+fn an_old_volume_on_which_the_hook_position_finds_no_data_is_empty_too() {
+    for (position, is_empty) in [(None, true), (Some(Position { lineage: "a".into(), number: 7 }), false)] {
+        let mut example = rebuilt();
+        let backup = "backup: {repository: backups/restic, restoreIfEmpty: true}";
+        example.policy = Some(policy_of(&format!("from: postgres\nwith: {{primaryService: primary}}\n{backup}")));
+        example.observed.volumes.get_mut(&0).unwrap().is_reused = true;
+        let answers = [(0, Answer { position, ..Answer::default() })].into();
+        example.ledger.state.restart = Some(Restart { answers, ..Restart::default() });
+        settle(&mut example);
+        assert_eq!(example.ledger.state.needs_automatic_restore(), is_empty);
+        assert_eq!(entry(&example.observed, example.policy.as_ref(), &example.ledger.state, 0) == MayStart::No, is_empty);
+    }
 }

@@ -32,6 +32,11 @@ pub(super) fn begin(current: &OpenEpisode<'_>, mut record: Record, unfinished: O
     let times = current.view.ledger.recreated.get(&current.ordinal).copied().unwrap_or_default();
     if times < RECREATIONS {
         record.message.push_str("; the pod is being recreated");
+        // That is how a former primary of some databases becomes a replica, so it follows each switchover.
+        let has_lost_role = |policy| roles::outdated(current.view, policy).contains(&current.ordinal);
+        if times == 0 && current.view.policy.is_some_and(has_lost_role) {
+            record.verdict = Verdict::Superseded;
+        }
         let episode_id = current.id.to_owned();
         return step(Step::Proceed { episode_id, hook: RECREATE.to_owned(), unfinished, record });
     }

@@ -29,14 +29,20 @@ pub(crate) fn correct(view: &View<'_>, decision: &mut Decision) {
 fn declaration(view: &View<'_>) -> Option<Change> {
     let wanted = view.policy.filter(|_| view.ledger.leaving.is_none())?.backup.as_ref();
     let stored = view.ledger.declared.as_ref();
-    if wanted == stored.map(|stored| &stored.plan) {
-        return None;
-    }
-    let declared = wanted.map(|plan| match stored.filter(|stored| stored.plan.repository == plan.repository) {
-        Some(stored) => DeclaredBackups { plan: plan.clone(), ..stored.clone() },
-        None => DeclaredBackups { plan: plan.clone(), since: view.now, ..DeclaredBackups::default() },
-    });
-    Some(Change::Declared(declared.map(Box::new)))
+    let scheduled = view.observed.announcement.as_ref().filter(|answer| answer.repository.is_some());
+    let Some(plan) = wanted else {
+        let has_cron_jobs = stored.is_some() || scheduled.is_some() && !view.ledger.declines_backups;
+        return has_cron_jobs.then_some(Change::Declared(None));
+    };
+    let source =
+        scheduled.filter(|answer| answer.repository.as_ref() == Some(&plan.repository)).and_then(|answer| answer.source.clone());
+    // Under another source, the repository has no backup of this database yet.
+    let keeps_source = |stored: &DeclaredBackups| source.is_none() || stored.source.is_none() || stored.source == source;
+    let declared = match stored.filter(|stored| stored.plan.repository == plan.repository && keeps_source(stored)) {
+        Some(stored) => DeclaredBackups { plan: plan.clone(), source: source.or(stored.source.clone()), ..stored.clone() },
+        None => DeclaredBackups { plan: plan.clone(), since: view.now, source, ..DeclaredBackups::default() },
+    };
+    (stored != Some(&declared)).then(|| Change::Declared(Some(Box::new(declared))))
 }
 
 fn announcement(view: &View<'_>) -> Option<Change> {

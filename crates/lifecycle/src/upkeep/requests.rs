@@ -52,10 +52,10 @@ pub(crate) fn answer(view: &View<'_>, decision: &mut Decision) {
 
 fn judge(view: &View<'_>, annotation: &str, value: &str) -> Answer {
     match annotation {
+        names::ACCEPT_DATA => acceptance(view, value),
         _ if view.policy.is_none() => Answer::Later,
         names::SWITCHOVER_FROM => switchover(view, value),
-        names::APPROVE_UPDATE => update(view, value),
-        _ => acceptance(view, value),
+        _ => update(view, value),
     }
 }
 

@@ -1,7 +1,7 @@
 //! What an administrator sets up, and what a tenant can do with it.
 
 use guardian_e2e::page::{read, scripts_after};
-use guardian_e2e::{Failure, Outcome, eventually, installation, namespace};
+use guardian_e2e::{Outcome, eventually, installation, namespace};
 use serde_json::json;
 
 use super::losses::{OF_POSTGRES, WITHOUT_PROOFS};

@@ -10,7 +10,13 @@ fn declaring(keys: &str) -> Example {
 
 fn answer(repository: Option<&str>, problem: Option<&str>) -> Announcement {
     let schedules = [(BACKUP.to_owned(), "0 3 * * *".to_owned())].into();
-    Announcement { schedules, generation: 0, repository: repository.map(str::to_owned), problem: problem.map(str::to_owned) }
+    Announcement {
+        schedules,
+        generation: 0,
+        source: None,
+        repository: repository.map(str::to_owned),
+        problem: problem.map(str::to_owned),
+    }
 }
 
 fn obstacle(example: &Example) -> Option<String> {
@@ -27,7 +33,7 @@ fn only_a_policy_in_force_without_the_key_ends_the_backups() {
     assert_eq!(example.ledger.state.declared, declared);
     example.policy = Some(policy_of("from: redis-basic"));
     example.pass();
-    assert_eq!(example.ledger.state.declared, None);
+    assert!(example.ledger.state.declared.is_none() && example.ledger.state.declines_backups);
 }
 
 #[test]
@@ -59,4 +65,16 @@ fn whatever_keeps_declared_backups_from_running_is_reported() {
     }
     example.observed.announcement = Some(answer(Some("backups/restic"), None));
     assert_eq!(obstacle(&example), None);
+}
+
+#[test]
+fn the_first_backup_is_due_again_under_another_source() {
+    let mut example = declaring("");
+    for (source, is_new) in [("production", false), ("production", false), ("staging", true)] {
+        example.later(60);
+        example.observed.announcement =
+            Some(Announcement { source: Some(source.into()), ..answer(Some("backups/restic"), None) });
+        example.pass();
+        assert_eq!(example.ledger.state.declared.as_ref().unwrap().since == example.now, is_new, "{source}");
+    }
 }
