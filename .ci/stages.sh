@@ -125,10 +125,9 @@ suite drills                   230 20
 suite full-policies            600 21
 # shellcheck disable=SC2034 # run-stages.sh reads it.
 only_in_ci=full-policies
+suite other-losses             500 21
 
 suite declared                 900 22
-
-suite other-losses             500 23
 
 incidents etcd                 300 release
 incidents galera               420 release

@@ -1,7 +1,7 @@
 //! Guarded updates: the order of the pods, what `kubectl rollout` says meanwhile, and a template that does not work.
 
 use guardian_e2e::{Failure, Namespace, Outcome, application, eventually, guardian, namespace, policy, uid, until};
-use guardian_ledger::Verdict;
+use guardian_ledger::{Ledger, Verdict};
 use guardian_objects::names;
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
@@ -78,7 +78,15 @@ async fn an_update_that_somebody_has_to_allow_waits_for_him() -> Outcome {
         for pod in &before {
             assert_ne!(uid(&pods.get(&pod.name_any()).await?), uid(pod));
         }
-        Ok(())
+
+        ns.kubectl.run(&["rollout", "restart", "statefulset", "app"]).await?.ok()?;
+        let is_waiting = |ledger: &Ledger| ledger.state.holds.iter().any(|hold| hold.reason == "UpdateWaits");
+        ns.until_ledger("app", "the next update waits", |ledger| if is_waiting(ledger) { Ok(()) } else { Err(String::new()) })
+            .await?;
+        let set = ns.kubectl.get("statefulset", "app").await?;
+        let approval = format!("{}={}", names::APPROVE_UPDATE, set["status"]["updateRevision"].as_str().unwrap_or_default());
+        ns.kubectl.run(&["annotate", "statefulset", "app", &approval]).await?.ok()?;
+        ns.kubectl.run(&["rollout", "status", "statefulset", "app", "--timeout=50s"]).await?.ok().map(drop)
     })
     .await
 }

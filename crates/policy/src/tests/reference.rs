@@ -72,6 +72,8 @@ const TABLES: [(&str, &[Part]); 3] = [
             ("volumes.NAME.", "Volume", None),
             ("warnAt.", "WarnAt", None),
             ("drill.", "Drill", None),
+            ("backup.", "Backup", None),
+            ("backup.keep.", "Keep", None),
         ],
     ),
 ];

@@ -91,3 +91,25 @@ async fn a_tenant_reaches_neither_the_credentials_nor_the_backups_of_another_nam
     })
     .await
 }
+
+#[tokio::test]
+async fn guard_writes_the_key_and_a_new_secret_of_the_pods_needs_no_step() -> Outcome {
+    with_site("guard", async |site| {
+        let database = databases::postgres();
+        site.shell(&format!("{} | kubectl -n shop apply -f -", database.manifests)).await?.ok()?;
+        site.ns.settled("postgres").await?;
+        site.ask(&database, database.fill).await?;
+        site.apply(&site.file("repositories", "shop-backups.yaml")?).await?;
+        site.shell("guardian guard -n shop postgres --backup-secret backups/restic --yes").await?.ok()?;
+        site.until_first("postgres.first-proof").await?;
+
+        site.shell("kubectl -n shop create secret generic later --from-literal=LATER=1").await?.ok()?;
+        site.shell("kubectl -n shop set env statefulset/postgres --from=secret/later --containers=postgres").await?.ok()?;
+        until_at_rest(site.ns, "postgres").await?;
+        site.run("postgres", "proof").await?;
+
+        site.shell("guardian unguard -n shop postgres --yes").await?.ok()?;
+        site.shell("kubectl -n backups wait --for=delete cronjob/shop.postgres.backup --timeout=1m").await?.ok().map(drop)
+    })
+    .await
+}

@@ -22,8 +22,8 @@ use crate::plumbing::messages::{Excerpt, printable};
 const GRACE: Duration = Duration::from_secs(10);
 /// The size of the pieces in which its output is passed on.
 const BUFFER: usize = 256 << 10;
-const UNREACHABLE: &str = ". It cannot connect to the repository. If a NetworkPolicy restricts the Job, name the port in --egress-ports, \
-    and behind a Service its targetPort. restic says";
+const UNREACHABLE: &str = ". It cannot connect to the repository. If a NetworkPolicy restricts the Job, name the port in --egress-ports \
+    or in the repository's `egressPorts`, and behind a Service its targetPort. restic says";
 
 /// Why restic has not succeeded.
 #[derive(Clone, Debug, PartialEq, Eq)]
