@@ -263,6 +263,7 @@ impl WaitReason {
                 | Self::FailoverUnready
                 | Self::MembersNotCurrent
                 | Self::AwaitsBackup
+                | Self::BackupsBlocked
                 | Self::ReplacingData
         )
     }

@@ -74,7 +74,7 @@ async fn a_tenant_reaches_neither_the_credentials_nor_the_backups_of_another_nam
             neighbour.until_event("Warning", "may not use the repository").await?;
             let both = format!("[{}, {}]", site.ns.name, other.name);
             site.apply(&site.file("repositories", "repository.yaml")?.replace(&format!("[{}]", site.ns.name), &both)).await?;
-            crate::data::until_status(other, "redis", "RoleBinding guardian-backups").await?;
+            neighbour.until_event("Normal", "RoleBinding guardian-backups").await?;
             let bind = format!("kubectl -n shop create rolebinding guardian-backups --clusterrole=guardian-backups --serviceaccount={home}:restic");
             neighbour.shell(&bind).await?.ok()?;
             until_at_rest(other, "redis").await?;
