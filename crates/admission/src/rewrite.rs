@@ -216,14 +216,16 @@ struct Guard<'s> {
 fn guard<'s>(review: &Review<'_>, set: &StatefulSet, facts: &'s ClusterFacts) -> Guard<'s> {
     let (labels, annotations) = (set.labels_as_written(), set.annotations_as_written());
     let namespace = review.namespace.as_ref();
-    let approve = |name: &str| {
-        format!("run `guardian policy approve -n {namespace} {name}`, or give its ConfigMap the annotation {}", names::APPROVE)
-    };
+    let approve = |name: &str| format!("run `guardian policy approve -n {namespace} {name}`");
     let Some((policy, others)) = facts.choose(namespace, set.name(), &labels, &annotations) else {
         let waiting = facts.choose_waiting(namespace, set.name(), &labels, &annotations);
         let named = annotations.value_of(names::POLICY).filter(|_| !is_out(&annotations));
         let warning = match (waiting, named) {
-            (Some(Policy { name, .. }), _) => Some(format!("not guarded: policy {name} is not approved: {}", approve(name))),
+            (Some(Policy { name, .. }), _) => Some(format!(
+                "not guarded: policy {name} is not approved: {}, or annotate it with {}",
+                approve(name),
+                names::APPROVE
+            )),
             (None, Some(name)) => Some(format!(
                 "not guarded: the annotation {} names {name}, but there is no valid policy with this name",
                 names::POLICY

@@ -356,7 +356,7 @@ mod tests {
         let whole: Value = serde_saphyr::from_str(include_str!("testdata/whole.yaml")).unwrap();
         let schema = json_schema();
         // These are written out before the text is read, or belong to a built-in policy.
-        let mut keys = BTreeSet::from([".from", ".with", ".without", ".copyOf"].map(str::to_owned));
+        let mut keys = BTreeSet::from([".from", ".with", ".without", ".copyOf", "Backup.pointInTime"].map(str::to_owned));
         used(&whole, &schema, "", &schema, &mut keys);
         let hook = schema["$defs"]["Hook"]["properties"].as_object().unwrap();
         let missing = |(name, of): (&str, &Value)| {

@@ -180,7 +180,8 @@ fn a_policy_that_waits_writes_nothing_and_the_warning_says_how_it_is_approved() 
     assert_eq!((&verdict.decision, verdict.reason), (&Decision::Allowed, Reason::AwaitsApproval));
     assert!(verdict.patch.is_empty());
     assert_eq!(verdict.question, Some(Question::Policies), "it may have been approved by now");
-    let said = "not guarded: policy redis-policy is not approved: run `guardian policy approve -n redis redis-policy`";
+    let said = "not guarded: policy redis-policy is not approved: run `guardian policy approve -n redis redis-policy`, \
+                or annotate it with stateful-guardian.io/approve";
     assert_eq!(verdict.warnings, [said]);
     assert_eq!(verdict.policy, Some(("redis-policy".to_owned(), policy.revision)));
 

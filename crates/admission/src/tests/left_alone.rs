@@ -560,7 +560,11 @@ fn a_new_stateful_set_waits_for_the_policy_that_it_names() {
         object["metadata"]["annotations"] = json!({names::POLICY: name});
         object.to_string()
     };
-    let reason = |request: String| validate(&Review::parse(&request).unwrap(), &facts(Some(&everything())), NOW).reason;
+    let reason = |request: String| {
+        let request = request
+            .replace(r#""operation""#, r#""resource":{"group":"apps","version":"v1","resource":"statefulsets"},"operation""#);
+        validate(&Review::parse(&request).unwrap(), &facts(Some(&everything())), NOW).reason
+    };
     assert_eq!(reason(body("CREATE", &naming("missing"), "null")), Reason::PolicyNotInForce);
     assert_ne!(reason(body("CREATE", &naming(&everything().name), "null")), Reason::PolicyNotInForce);
     assert_ne!(reason(body("UPDATE", &naming("missing"), &naming("missing"))), Reason::PolicyNotInForce);

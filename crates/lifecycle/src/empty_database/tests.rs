@@ -105,6 +105,6 @@ fn an_old_volume_on_which_the_hook_position_finds_no_data_is_empty_too() {
         example.ledger.state.restart = Some(Restart { answers, ..Restart::default() });
         settle(&mut example);
         assert_eq!(example.ledger.state.needs_automatic_restore(), is_empty);
-        assert_eq!(entry(&example.observed, example.policy.as_ref(), &example.ledger.state, 0) == MayStart::No, is_empty);
+        assert_eq!(holds(&View::timeless(&example.observed, example.policy.as_ref(), &example.ledger.state), 0), is_empty);
     }
 }

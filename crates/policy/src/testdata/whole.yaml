@@ -64,6 +64,22 @@ tasks:
   nightly: {script: rejoin.sh, target: "role:replica", schedule: "0 3 * * *", timeZone: Europe/Paris, startingDeadline: 1h, timeout: 1h}
   hourly: {script: rejoin.sh, schedule: "0 * * * *"}
   backup: {snapshot: true, schedule: "0 4 * * *", keep: 7}
+  dump: {script: rejoin.sh}
+  load: {script: rejoin.sh}
+  verify: {script: rejoin.sh}
+backup:
+  repository: backups/restic
+  schedule: "0 1 * * *"
+  proofSchedule: "0 2 * * *"
+  timeZone: Europe/Paris
+  prove: true
+  keep: {days: 2, daily: 7, weekly: 4, monthly: 6}
+  restoreIfEmpty: false
+  timeout: 2h
+  shrinkLimit: 20%
+  rateLimit: 20Mi
+  withoutVolumes: [uploads]
+  dataVolumes: [logs]
 traffic: {services: [redis-clients], drain: {script: rejoin.sh}}
 members: true
 cache: false

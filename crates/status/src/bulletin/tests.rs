@@ -47,7 +47,11 @@ fn lost_data_is_shown_at_once_and_again_before_its_event_expires() {
     let set = set_with(json!({"data": {"loss": {"since": START, "why": "it is empty"}}}));
     assert_eq!(minutes_with_warning(&set), [0, 30, 60]);
     let health = Bulletin::default().update(&set, START).health;
-    assert_eq!(health.as_deref(), Some(r#"{"health":"critical","lastBackup":null,"problems":["data-in-doubt"]}"#));
+    let doubt = set.ledger().unwrap().state.doubt_id().unwrap();
+    assert_eq!(
+        health,
+        Some(format!(r#"{{"doubt":"{doubt}","health":"critical","lastBackup":null,"problems":["data-in-doubt"]}}"#))
+    );
 }
 
 #[test]

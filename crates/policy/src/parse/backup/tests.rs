@@ -5,7 +5,9 @@ use super::*;
 /// The keys of `backup` begin in line 5.
 fn parsed(from: &str, keys: &str) -> Result<Policy, String> {
     let keys = keys.replace('\n', "\n  ");
-    let text = format!("apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\nfrom: {from}\nbackup:\n  {keys}\n");
+    let parameters = if from == "postgres" { "with: {primaryService: primary}\n" } else { "" };
+    let text =
+        format!("apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\nfrom: {from}\nbackup:\n  {keys}\n{parameters}");
     crate::parse("db", &[(POLICY_KEY.to_owned(), text)].into()).map_err(|invalid| invalid.to_string())
 }
 
