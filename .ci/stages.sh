@@ -127,7 +127,7 @@ suite full-policies            600 21
 only_in_ci=full-policies
 suite other-losses             500 21
 
-suite declared                 900 22
+suite declared                1000 22
 
 incidents etcd                 300 release
 incidents galera               420 release

@@ -348,7 +348,7 @@ spec:
         runbook: docs/runbook.md#guardiansetwaitsforperson
         runbook_url: '{{ with "" }}{{ . }}#guardiansetwaitsforperson{{ end }}'
     - alert: GuardianSetHeld
-      expr: sum by (namespace, set, reason) (guardian_held{reason=~"HeldBy|NoPod|RoleUnknown|NoRunner|LoginFailed|Quorum|Budget|RuleBudget|VolumeAttached|NotSelected|MembersNotCurrent|ApiUnavailable|PodPending|PodTerminating|VolumeGrowing|VolumeReplacement"}) > 0
+      expr: sum by (namespace, set, reason) (guardian_held{reason=~"HeldBy|NoPod|RoleUnknown|NoRunner|LoginFailed|Quorum|Budget|RuleBudget|VolumeAttached|NotSelected|MembersNotCurrent|AwaitsBackup|ApiUnavailable|PodPending|PodTerminating|VolumeGrowing|VolumeReplacement"}) > 0
       for: 30m
       labels:
         severity: warning

@@ -6,7 +6,7 @@
 //! |---|---|
 //! | `schedule`, `scheduled`, `remote` | the manifests of the CronJobs, their deletion, and a single command as a Job |
 //! | `definition` | how an administrator has set a repository up |
-//! | `empty_database`, `risks` | the restore of a database that waits without data, and what could keep a backup from bringing it back |
+//! | `risks` | what could keep a backup from bringing it back |
 //! | `step` | the time limit of a backup or proof, and the record of its result |
 //! | `create`, `attempt`, `dump`, `no_dump` | one backup, one attempt at it, the run of its task, and why that has failed |
 //! | `source`, `soundness` | the check of a pod before a dump, and of a dump before a load |
@@ -25,7 +25,6 @@ pub(crate) mod create;
 pub(crate) mod damage;
 pub(crate) mod definition;
 mod dump;
-pub(crate) mod empty_database;
 mod input;
 mod load;
 mod maintain;

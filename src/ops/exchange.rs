@@ -11,12 +11,14 @@
 //! | `worker` | the pods that the command creates |
 //! | `templates` | the pod templates of both sides, with copies of what the old one reads |
 //! | `volumes`, `files` | the pods in which the steps on the volumes run, and the swap, the undo and the deletion |
+//! | `empty_database` | the restore of a database that waits without data |
 //! | `archive` | the log and the base backup around a change of the data |
 
 pub(crate) mod archive;
 pub(crate) mod begin;
 mod database;
 pub(crate) mod dump;
+pub(crate) mod empty_database;
 mod files;
 mod hidden_server;
 pub(crate) mod migration;

@@ -184,10 +184,12 @@ fn the_cert_manager_overlay_makes_the_pair_that_the_webhook_reads_and_leaves_us_
     let from = &injected["metadata"]["annotations"]["cert-manager.io/inject-ca-from"];
     assert_eq!(*from, format!("{NAMESPACE}/{}", certificate["metadata"]["name"].as_str().expect("a name")));
 
-    // Only the Role with this name grants access to Secrets.
+    // Of the roles that the installation binds, only the one with this name grants access to Secrets.
     let of_secrets =
         |object: &&Value| list(&object["rules"]).iter().any(|rule| list(&rule["resources"]).contains(&json!("secrets")));
-    let roles: Vec<_> = base.iter().filter(of_secrets).map(|role| (&role["kind"], &role["metadata"]["name"])).collect();
+    let is_bound = |role: &&Value| base.iter().any(|binding| binding["roleRef"]["name"] == role["metadata"]["name"]);
+    let roles: Vec<_> =
+        base.iter().filter(of_secrets).filter(is_bound).map(|role| (&role["kind"], &role["metadata"]["name"])).collect();
     assert_eq!(roles, [(&json!("Role"), &json!("guardian-certs"))]);
     let configurations = base.iter().filter(|o| o["kind"].as_str().is_some_and(|kind| kind.ends_with("WebhookConfiguration")));
     assert!(configurations.into_iter().all(|configuration| configuration["metadata"]["name"] == "stateful-guardian"));
@@ -266,7 +268,7 @@ fn install_prints_the_base_with_the_image_and_the_namespace_everywhere() {
     assert_eq!(names(&objects), names(&base()));
     assert_eq!(named(&objects, "Deployment", &json!("guardian-webhook"))["metadata"]["namespace"], "no");
     named(&objects, "Namespace", &json!("no"));
-    assert_eq!(printed.stdout.matches("example.com/guard:7").count(), 4, "three Deployments, and GUARDIAN_IMAGE");
+    assert_eq!(printed.stdout.matches("example.com/guard:7").count(), 5, "four Deployments, and GUARDIAN_IMAGE");
 
     // What is left of the default name are labels, and the name of the webhook configurations.
     let left =
@@ -286,7 +288,7 @@ fn install_refuses_a_digest_that_no_node_can_pull() {
     let install = |digest: &str| super::command::guardian(&["install", "--image", &format!("example.com/guard:7@{digest}")], "");
     let digits = "0123456789abcdef".repeat(4);
     for whole in [format!("sha256:{digits}"), format!("sha512:{digits}{digits}")] {
-        assert_eq!(install(&whole).stdout.matches(&whole).count(), 4, "{whole}");
+        assert_eq!(install(&whole).stdout.matches(&whole).count(), 5, "{whole}");
     }
     let damaged = [&digits[..12], &digits[1..], &format!("{digits}0"), &digits.to_uppercase(), &digits.replace('f', "g"), ""];
     for digest in damaged.map(|digits| format!("sha256:{digits}")).into_iter().chain([digits.clone(), String::new()]) {

@@ -306,15 +306,19 @@ fn check_names_what_is_missing_and_what_to_do() {
     let document: Value = serde_json::from_str(&checked.stdout).expect("one JSON document");
     let checks = document["checks"].as_array().expect("checks");
     let failed: Vec<&str> = checks.iter().filter(|c| c["state"] == "failed").filter_map(|c| c["name"].as_str()).collect();
-    // Three Deployments, the endpoints, two webhook configurations, the permissions of two ServiceAccounts (one of them also in the
-    // namespace), two admission policies, the RoleBinding; and this API server accepts an invalid policy.
+    // Four Deployments, the endpoints, two webhook configurations, the permissions of three ServiceAccounts (one of them also in the
+    // namespace), four admission policies, the RoleBinding; and this API server accepts an invalid policy.
     let expected = [
+        "deployment",
         "deployment",
         "deployment",
         "deployment",
         "endpoints",
         "webhooks",
         "webhooks",
+        "permissions",
+        "permissions",
+        "permissions",
         "permissions",
         "permissions",
         "permissions",
@@ -330,7 +334,7 @@ fn check_names_what_is_missing_and_what_to_do() {
         "{document:#}"
     );
 
-    for name in ["guardian-certs", "guardian-webhook", "guardian-controller"] {
+    for name in ["guardian-certs", "guardian-webhook", "guardian-controller", "guardian-scheduler"] {
         world.part(name, 1);
     }
     let enabled = world.guardian(&["enable", "shop"]);
@@ -342,7 +346,7 @@ fn check_names_what_is_missing_and_what_to_do() {
         "ok       namespace shop: enabled, and the controller has its permissions",
         "FAILED   webhooks MutatingWebhookConfiguration/stateful-guardian: it does not exist",
         "guardian install | kubectl apply -f -",
-        "guardian: 9 checks failed",
+        "guardian: 12 checks failed",
     ] {
         assert!(text.stdout.contains(words) || text.stderr.contains(words), "{words}: {}{}", text.stdout, text.stderr);
     }

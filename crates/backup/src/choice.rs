@@ -77,7 +77,7 @@ pub(super) fn latest<'b>(backups: &'b [Backup], wanted: &Wanted<'_>) -> Result<&
     // Nobody has compared a backup of an earlier release with the others.
     let lacks_data =
         || latest.description.is_none() && loss::find(backups, &latest.data.installation, None, SHRINK_LIMIT).is_some();
-    if !descends_from(latest, &recent) {
+    if !has_no_rival(latest, &recent) {
         Err("the recent backups are of several installations, or of different data")
     } else if recent.iter().any(|earlier| loss::has_shrunk(&earlier.data, &latest.data, SHRINK_LIMIT)) {
         Err("the newest backup is much smaller than a recent one")
@@ -92,20 +92,13 @@ pub(super) fn latest<'b>(backups: &'b [Backup], wanted: &Wanted<'_>) -> Result<&
     }
 }
 
-/// Whether the data of a backup is that of the earlier ones, newest first, or was restored from them. The backups of an empty database
-/// between a loss and its restore do not count.
-fn descends_from<'b>(mut heir: &'b Backup, earlier: &[&'b Backup]) -> bool {
-    for backup in earlier {
-        let is_between = heir.restored_from.is_some() && backup.is_doubted();
-        if have_same_origin(&heir.data, &backup.data) || is_between {
-            continue;
-        }
-        if heir.restored_from.as_ref() != Some(&backup.data.installation) {
-            return false;
-        }
-        heir = backup;
-    }
-    true
+/// Whether a backup has the same data as the earlier ones, which are given newest first. A restore has decided which data is the right
+/// one, so the backups before the first one of restored data do not count.
+fn has_no_rival(latest: &Backup, earlier: &[&Backup]) -> bool {
+    let is_same = |backup: &&Backup| have_same_origin(&latest.data, &backup.data);
+    let is_of_same_restore = |backup: &&Backup| is_same(backup) && backup.restored_from == latest.restored_from;
+    let since_restore = earlier.iter().rposition(is_of_same_restore).unwrap_or_default();
+    earlier.iter().take(if latest.restored_from.is_some() { since_restore } else { earlier.len() }).all(is_same)
 }
 
 fn have_same_origin(one: &Fingerprint, other: &Fingerprint) -> bool {
@@ -167,6 +160,8 @@ mod tests {
             ("1 a 100; 2 z 5 replaced", "a1"),
             ("1 z 100 volumes=x", "z1"),
             ("1 a 100; 2 b 100 from=a; 3 b 100 from=a; 4 c 100 from=b", "c4"),
+            ("1 a 100; 2 b 100 from=a; 3 c 100 from=b; 4 c 100 identity=2 from=a", "c4"),
+            ("1 a 100; 2 b 100 from=a; 3 c 100 from=a; 4 d 100 from=c", "d4"),
             ("1 a 100 identity=1; 2 b 5 suspect identity=2; 3 b 100 identity=3 from=a", "b3"),
         ] {
             assert_eq!(chosen(backups, LATEST, false).as_deref(), Ok(id), "{backups}");

@@ -19,6 +19,12 @@ pub const UNREAD: &str = "unread=true";
 pub const ADVICE: &str = "The backup repository is damaged. Repair it with `restic repair index` and the further steps in \
                           docs/runbook.md#repair-a-damaged-repository";
 
+/// Whether a snapshot is a finding about damage.
+#[must_use]
+pub fn is_finding(snapshot: &Snapshot) -> bool {
+    snapshot.hostname == HOST
+}
+
 /// What the reading of a snapshot or a check has shown.
 #[derive(Clone, Copy, Debug)]
 pub enum Finding<'a> {

@@ -60,7 +60,7 @@ pub struct Database<'a> {
 
 impl Site<'_> {
     fn worker(&self, name: &str, arguments: Vec<String>) -> Worker {
-        Worker::of(self.definition, self.cluster, self.image, name, arguments)
+        self.definition.worker(self.cluster, self.image, name, arguments)
     }
 
     /// The suspended CronJob from which an administrator starts the Job that creates the repository.

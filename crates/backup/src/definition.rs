@@ -12,7 +12,7 @@ use k8s_openapi::api::core::v1::{Toleration, Volume};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use crate::jobs::{Limits, Placement, RESTIC_IMAGE, Restic, STORAGE};
+use crate::jobs::{Limits, Placement, RESTIC_IMAGE, Restic, STORAGE, Worker};
 use crate::stored::{CLUSTER_VARIABLE, SOURCE_VARIABLE};
 
 /// The key of the definition in its ConfigMap.
@@ -125,6 +125,20 @@ impl Definition {
     #[must_use]
     pub fn full_name(&self) -> String {
         format!("{}/{}", self.namespace, self.name)
+    }
+
+    /// The pod of a Job that uses the repository.
+    pub(crate) fn worker(&self, cluster: &str, image: &str, name: &str, arguments: Vec<String>) -> Worker {
+        Worker {
+            namespace: self.namespace.clone(),
+            name: name.to_owned(),
+            image: image.to_owned(),
+            restic: Some(self.restic(cluster)),
+            limits: self.limits,
+            arguments,
+            switches: &[],
+            egress_ports: self.settings.egress_ports.clone(),
+        }
     }
 
     /// How a Job reaches the repository. `cluster` tells this cluster from a rebuilt or a second one, and is empty if it is unknown.

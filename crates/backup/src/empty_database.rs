@@ -20,8 +20,8 @@ pub enum Stored {
     Nothing,
     /// The dump with this ID has the newest data.
     Dump(String),
-    /// The archive of the StatefulSet with this UID has the newest data.
-    Archive(String),
+    /// The archive of the StatefulSet with this UID has the newest data, up to this moment.
+    Archive(String, Timestamp),
 }
 
 /// Chooses among the snapshots that `source` sees of the database `NAMESPACE/SET`.
@@ -43,15 +43,17 @@ pub fn choose(snapshots: &[Snapshot], database: &str, source: &Source, now: Time
     }
     // A log that cannot be replayed counts too, because the dump would lose its writes in silence.
     let whole = archive.without_failed_replays().with_rescued_logs();
-    let Some((history, _)) = whole.windows().pop().filter(|(_, window)| window.to >= dump.data.time) else {
+    let Some((history, window)) = whole.windows().pop().filter(|(_, window)| window.to >= dump.data.time) else {
         return Ok(Stored::Dump(dump.id.clone()));
     };
     // A restore to a moment keeps the identity, so the log may be of a later installation than the dump.
     if dump.data.identity.as_ref() != Some(&history.identity) {
         return Err("its newest log is of other data than its newest dump".to_owned());
     }
-    archive.latest(&history.installation)?;
-    Ok(Stored::Archive(history.installation.clone()))
+    if archive.windows().pop().is_none_or(|(_, replayable)| replayable.to < window.to) {
+        return Err("its newest log cannot be replayed".to_owned());
+    }
+    Ok(Stored::Archive(history.installation.clone(), window.to))
 }
 
 /// Within one cluster, the earlier StatefulSet of this name is certainly gone.
@@ -70,7 +72,7 @@ fn require_silence(snapshots: &[Snapshot], source: &Source, now: Timestamp) -> R
 }
 
 /// The newest dump also shows whether the archived data is the right one.
-fn latest(backups: &[Backup]) -> Result<&Backup, String> {
+pub(crate) fn latest(backups: &[Backup]) -> Result<&Backup, String> {
     if backups.is_empty() {
         return Err("the repository has a part of a backup of it, but no dump".to_owned());
     }

@@ -4,7 +4,7 @@ mod placement;
 
 use std::time::Duration;
 
-use guardian_objects::{LimitRange, NetworkPolicy, Object, Texts, entries, metadata, names, quantity, sha256};
+use guardian_objects::{LimitRange, NetworkPolicy, Texts, entries, metadata, names, quantity, sha256};
 use guardian_policy::Resource;
 use k8s_openapi::api::batch::v1::{CronJob, CronJobSpec, Job, JobSpec, JobTemplateSpec};
 use k8s_openapi::api::core::v1::{
@@ -16,9 +16,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 pub use placement::Placement;
 use serde_json::json;
 
-use crate::definition::Definition;
 use crate::network;
-use crate::rights::Rights;
 
 /// The user of the guardian's image.
 const USER: i64 = 65532;
@@ -152,32 +150,9 @@ pub fn default_storage(ranges: &[LimitRange]) -> u64 {
 }
 
 impl Worker {
-    /// A pod as the definition of its repository describes it. `cluster` is explained at [`Definition::restic`].
-    #[must_use]
-    pub fn of(definition: &Definition, cluster: &str, image: &str, name: &str, arguments: Vec<String>) -> Self {
-        Self {
-            namespace: definition.namespace.clone(),
-            name: name.to_owned(),
-            image: image.to_owned(),
-            restic: Some(definition.restic(cluster)),
-            limits: definition.limits,
-            arguments,
-            switches: &[],
-            egress_ports: definition.settings.egress_ports.clone(),
-        }
-    }
-
-    fn placement(&self) -> Option<&Placement> {
+    /// What the definition of its repository adds to it.
+    pub(crate) fn placement(&self) -> Option<&Placement> {
         self.restic.as_ref()?.placement.as_ref()
-    }
-
-    /// The objects that give the pod these rights. A cloud identity belongs to the ServiceAccount of a definition, so that one is used.
-    #[must_use]
-    pub fn permissions(&self, rights: &Rights) -> Vec<Object> {
-        match self.placement() {
-            Some(placement) => rights.roles(&self.namespace, &self.name, &placement.account),
-            None => rights.manifests(&self.namespace, &self.name),
-        }
     }
 
     /// A CronJob whose Jobs are tried again `retries` times, and are ended after `deadline`.

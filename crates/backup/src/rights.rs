@@ -8,6 +8,7 @@ use k8s_openapi::api::core::v1::ServiceAccount;
 use k8s_openapi::api::rbac::v1::{ClusterRole, ClusterRoleBinding, PolicyRule, Role, RoleBinding, RoleRef, Subject};
 use serde_json::json;
 
+use super::jobs::Worker;
 use super::postgres::rescue;
 
 const RBAC: &str = "rbac.authorization.k8s.io";
@@ -205,6 +206,15 @@ impl Rights {
     pub fn manifests(&self, home: &str, account: &str) -> Vec<Object> {
         let own = ServiceAccount { metadata: metadata(Some(home), account), ..ServiceAccount::default() };
         [vec![Object::from_json(json!(own))], self.roles(home, account, account)].concat()
+    }
+
+    /// The objects that give a pod these rights. A cloud identity belongs to the ServiceAccount of a definition, so that one is used.
+    #[must_use]
+    pub fn for_worker(&self, worker: &Worker) -> Vec<Object> {
+        match worker.placement() {
+            Some(placement) => self.roles(&worker.namespace, &worker.name, &placement.account),
+            None => self.manifests(&worker.namespace, &worker.name),
+        }
     }
 
     /// The Roles of the Job `job` in the namespace `home`, with their bindings to the ServiceAccount `account`.

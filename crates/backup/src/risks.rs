@@ -3,6 +3,7 @@
 use guardian_ledger::{Capacity, Place};
 use jiff::{SignedDuration, Timestamp};
 
+use crate::empty_database;
 use crate::stored::{Backup, regular};
 
 /// Another installation that has stored no dump for this long has stopped.
@@ -20,6 +21,13 @@ pub fn second_cluster(backups: &[Backup], installation: &str, now: Timestamp) ->
             other.data.time
         )
     })
+}
+
+/// Notices that an empty database would not be restored from these backups without a person.
+#[must_use]
+pub fn ambiguous_backups(backups: &[Backup]) -> Option<String> {
+    let why = empty_database::latest(backups).err()?;
+    Some(format!("After a loss, `restoreIfEmpty` would wait until you choose a backup, because {why}."))
 }
 
 /// `node` has the repository on its own disk.

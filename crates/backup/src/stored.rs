@@ -43,10 +43,10 @@ impl Source {
         [format!("source={}", self.name), format!("cluster-id={}", self.cluster)]
     }
 
-    /// Whether this cluster sees a snapshot. One without a source may be from before the definition. Damage concerns all sources.
+    /// Whether this cluster sees a snapshot. One without a source may be from before the definition.
     #[must_use]
     pub fn sees(&self, snapshot: &Snapshot) -> bool {
-        snapshot.hostname == crate::damage::HOST || snapshot.tag("source").is_none_or(|source| source == self.name)
+        snapshot.tag("source").is_none_or(|source| source == self.name)
     }
 }
 
@@ -59,7 +59,7 @@ pub struct Snapshot {
     pub(super) original: Option<String>,
     pub(super) time: Timestamp,
     pub(super) tree: String,
-    hostname: String,
+    pub(crate) hostname: String,
     paths: Vec<String>,
     tags: Vec<String>,
     summary: Summary,

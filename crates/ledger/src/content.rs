@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use super::Rest;
 use super::window::Window;
-use super::{EmptyDatabase, Rest};
 
 /// Which data a database had at one time, and how much.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -83,6 +83,26 @@ pub struct Content {
     /// When the repository was found to be damaged, unless a check of all its data has succeeded since.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub damage: Option<Timestamp>,
+    /// What a newer guardian added.
+    #[serde(flatten)]
+    pub rest: Rest,
+}
+
+/// A database whose pods wait in their init containers, because they have no data.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct EmptyDatabase {
+    /// When the controller noticed that.
+    pub since: Timestamp,
+    /// Whether the ledger knew of data then. The lost data may be newer than any backup, so a person decides.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub had_data: bool,
+    /// Whether the controller wants the newest backup to be restored.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub wants_restore: bool,
+    /// Why the last attempt has restored nothing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub obstacle: Option<String>,
     /// What a newer guardian added.
     #[serde(flatten)]
     pub rest: Rest,

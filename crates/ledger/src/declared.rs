@@ -6,7 +6,7 @@ use guardian_policy::BackupPlan;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::{Exchange, Rest, State};
+use crate::{EmptyDatabase, Exchange, Rest, State};
 
 /// The key `backup` of the last policy that was in force.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -24,26 +24,6 @@ pub struct DeclaredBackups {
     pub rest: Rest,
 }
 
-/// A database whose pods wait in their init containers, because they have no data.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", default)]
-pub struct EmptyDatabase {
-    /// When the controller noticed that.
-    pub since: Timestamp,
-    /// Whether the ledger knew of data then. The lost data may be newer than any backup, so a person decides.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub had_data: bool,
-    /// Whether the controller wants the newest backup to be restored.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub wants_restore: bool,
-    /// Why the last attempt has restored nothing.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub obstacle: Option<String>,
-    /// What a newer guardian added.
-    #[serde(flatten)]
-    pub rest: Rest,
-}
-
 impl State {
     /// Whether the Job that restores an empty database has something to do.
     #[must_use]
@@ -52,6 +32,15 @@ impl State {
             Some(exchange) => exchange.is_own_automatic_restore(),
             None => self.content.empty.as_ref().is_some_and(|empty| empty.wants_restore),
         }
+    }
+
+    /// Like [`Self::begin_anew`], but a database that restores itself remembers that it has had data, which may be newer than its backups.
+    pub fn begin_after_loss(&mut self) {
+        let had_data = self.has_seen_data() || self.content.empty.as_ref().is_some_and(|empty| empty.had_data);
+        let restoring = self.declared.as_ref().filter(|declared| had_data && declared.plan.restore_if_empty);
+        let empty = restoring.map(|declared| EmptyDatabase { since: declared.since, had_data, ..EmptyDatabase::default() });
+        self.begin_anew();
+        self.content.empty = empty;
     }
 
     /// Lets the pods that were created until this time start without data.

@@ -40,9 +40,12 @@ impl State {
 
     fn advice_for_loss(&self, target: &str) -> Option<String> {
         let (DataLoss { since, why }, dump) = (self.data.loss.as_ref()?, self.backup_before_loss());
+        let secret = self.declared.as_ref().map(|declared| format!(" --secret {}", declared.plan.repository)).unwrap_or_default();
+        // Only a running server can load a dump in place of its data.
+        let how = if self.content.empty.is_some() { "--set-aside" } else { "--replace" };
         let of_archive = self.archived_before_loss().map(|to| {
             format!(
-                "The archive has the data up to {to}, and `guardian restore time {target} --to-time {to} --replace` restores it. "
+                "The archive has the data up to {to}, and `guardian restore time {target} --to-time {to} --replace{secret}` restores it. "
             )
         });
         let snapshot = self.content.last_snapshot.as_ref().filter(|snapshot| snapshot.time <= *since);
@@ -51,7 +54,7 @@ impl State {
                 "The newest snapshot is of {time:.0}, and `guardian restore snapshot {target} --from {id} --to NAME` opens it. "
             )
         });
-        let restore = |id: &str| format!("`guardian restore dump {target} --backup {id} --replace`");
+        let restore = |id: &str| format!("`guardian restore dump {target} --backup {id} {how}{secret}`");
         let of_dump = match (dump, &of_archive) {
             (Some(GoodBackup { id, time }), None) => {
                 format!("The newest backup is {id} of {time:.0}, and {} restores it. ", restore(id))

@@ -77,9 +77,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 pub use capacity::{Capacity, MemoryUse, Place, PodUse, Reserve, ReserveState, VolumeUse};
-pub use content::{Content, Fingerprint, GoodBackup, Load, Suspicion};
+pub use content::{Content, EmptyDatabase, Fingerprint, GoodBackup, Load, Suspicion};
 pub use data::{DataLoss, EarlierData, KnownData, MemberData};
-pub use declared::{DeclaredBackups, EmptyDatabase};
+pub use declared::DeclaredBackups;
 pub use episode::{Episode, Run, Scope};
 pub use exchange::kind::{ExchangeKind, RestoreRequest};
 pub use exchange::messages::advice_to_set_aside;

@@ -12,16 +12,16 @@ use super::driver::scenario::Scenario;
 use super::driver::scope_locks::ScopeLocks;
 use super::driver::step::Step;
 use super::driver::view::{Decision, Next, Upkeep, View};
-use super::empty_database;
 use super::observed::Observed;
 use super::scenarios::{
     bootstrap, command, failover, fence, follow, hand_over, leave, replace, reserve, restart, rules, scale_in, scheduled,
     shutdown, snapshot, start, traffic, update,
 };
 use super::upkeep::{
-    self, backups, budget, capacity, exchange, expansion, in_place, inspection, lost_data, pinned, protection, readiness,
-    requests, roles, stop_signal, stuck, switching, topology, writes,
+    self, backups, budget, capacity, exchange, expansion, in_place, inspection, lost_data, pinned, protection, readiness, roles,
+    stop_signal, stuck, switching, topology, writes,
 };
+use super::{annotations, empty_database};
 
 /// All scenarios by priority: if two exclude each other, the first one wins.
 const SCENARIOS: &[Scenario] = &[
@@ -73,7 +73,7 @@ pub fn decide(observed: &Observed, policy: Option<&Policy>, ledger: &State, now:
         protection::correct(&view, &mut decision);
         lost_data::notice(&view, &mut decision);
         empty_database::correct(&view, &mut decision);
-        requests::answer(&view, &mut decision);
+        annotations::answer(&view, &mut decision);
     }
     if owner == LedgerOwner::Holds {
         update::group::correct(&view, &mut decision);

@@ -21,6 +21,8 @@ use crate::observed::Pod;
 
 /// The pause between two looks at the ledger, into which the Job and a person write their answers.
 const LOOK_AGAIN: SignedDuration = SignedDuration::from_secs(2);
+/// How long the set-up of the repository may be incomplete, because a rebuilt cluster gets its manifests in any order.
+const BEGINS_WITHIN: SignedDuration = SignedDuration::from_mins(1);
 
 /// Whether the pod of this ordinal must not start unless it has data.
 pub(crate) fn holds(view: &View<'_>, ordinal: u32) -> bool {
@@ -80,7 +82,9 @@ pub(crate) fn correct(view: &View<'_>, decision: &mut Decision) {
         let change = Change::Empty { database: Some(Box::new(empty)), new_volumes: new_volumes(view) };
         return decision.steps.push(Step::Note { change, record: None });
     }
-    report(view, needs_person.or(empty.obstacle), decision);
+    let is_late = view.now >= later(empty.since, BEGINS_WITHIN);
+    let of_scheduler = view.observed.announcement.as_ref().and_then(|answer| answer.problem.clone()).filter(|_| is_late);
+    report(view, needs_person.or(empty.obstacle).or(of_scheduler), decision);
 }
 
 /// The time from which it is certain that the first pod waits without data.
@@ -135,9 +139,12 @@ fn report(view: &View<'_>, obstacle: Option<String>, decision: &mut Decision) {
         names::ACCEPT_DATA,
         view.ledger.doubt_id().unwrap_or_default()
     );
+    let repository = view.ledger.declared.as_ref().map_or("REPOSITORY", |declared| &declared.plan.repository);
     let why = format!(
-        "the database has no data, and does not start. To load a backup, run `guardian restore dump {target} --backup ID --set-aside` or \
-         the restore Job. To start it empty, run `{accept}`. It is not restored by itself, because {obstacle}"
+        "the database has no data, and does not start. It is not restored by itself, because {}. To choose a backup, create the Job of \
+         docs/kubectl.md#restore-a-backup, or run `guardian restore dump {target} --backup ID --set-aside --secret {repository}`. To \
+         start it empty, run `{accept}`",
+        obstacle.trim_end_matches('.')
     );
     decision.hold("init", WaitReason::EmptyDatabase, why);
 }

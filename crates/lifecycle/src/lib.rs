@@ -32,6 +32,7 @@
 //! action of a rule also needs a variant of `Action` in `crates/policy/src/rule.rs`, and its place in `rules`. New permissions belong in `manifests/base`, from where
 //! `guardian check` reads them.
 
+mod annotations;
 pub mod capacity;
 pub mod cause;
 mod decide;

@@ -1,22 +1,29 @@
 //! `guardian restore job`: the command of the Jobs that restore a database whose policy declares its backups.
 
+use std::time::Duration;
+
 use guardian_backup::choice;
 use guardian_backup::exchange::VolumeChoices;
 use guardian_backup::stored::Hosts;
 
 use super::time::until;
 use crate::cli::flags::target::{Target, WithoutVolumes};
-use crate::ops::backup::empty_database;
 use crate::ops::backup::postgres::restore::{Request, Until};
 use crate::ops::backup::postgres::source::Source;
 use crate::ops::backup::restic::Restic;
 use crate::ops::exchange::dump::{self, Plan};
+use crate::ops::exchange::empty_database;
 use crate::ops::exchange::restore::{self, Replacement};
 use crate::plumbing::connection::Connection;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::printable;
 use crate::plumbing::runner::Runner;
 use crate::plumbing::set::Set;
+use crate::plumbing::wait::{Found, Wait};
+
+/// The flags that messages name, each with the variable that a user of the Job has in its place.
+const VARIABLES: [(&str, &str); 3] =
+    [("--backup ID", "BACKUP=ID"), ("with --to-time", "with TO_TIME"), ("--accept-data-loss", "ACCEPT_DATA_LOSS=true")];
 
 /// Restore in place of the present files, which are set aside. Without a backup or a moment, list what can be restored
 #[derive(Debug, clap::Args)]
@@ -52,7 +59,9 @@ impl Args {
             }
             (None, Some(until)) => Box::pin(replay(&set, until)).await,
             (None, None) => list(&set).await,
-        })?;
+        });
+        let result =
+            result.map_err(|error| VARIABLES.iter().fold(error.to_string(), |text, (flag, name)| text.replace(flag, name)))?;
         result.lines().for_each(|line| anstream::println!("{}", printable(line)));
         Ok(())
     }
@@ -62,6 +71,7 @@ async fn load(set: Set, request: &dump::Request<'_>) -> Result<String, Failure> 
     if let Some(result) = dump::repeat(&set, request).await? {
         return Ok(result);
     }
+    until_no_dump_runs(&set).await?;
     let plan = Plan::of(&Runner::of(set).await?, request).await?;
     plan.description.iter().for_each(|line| say!("{line}"));
     plan.run().await
@@ -73,9 +83,19 @@ async fn replay(set: &Set, until: Until) -> Result<String, Failure> {
     if let Some(result) = restore::repeat(&request).await? {
         return Ok(result);
     }
+    until_no_dump_runs(set).await?;
     let replacement = Replacement::plan(&request).await?;
     replacement.description().iter().for_each(|line| say!("{line}"));
     replacement.run().await
+}
+
+/// The scheduler starts dumps by itself, so a Job waits where a command would refuse.
+async fn until_no_dump_runs(set: &Set) -> Result<(), Failure> {
+    let look = async || match set.ledger().await?.state.running_dump() {
+        Some(dump) => Ok(Found::Pending(format!("a dump is running in pod {}", dump.pod))),
+        None => Ok(Found::Done(())),
+    };
+    Wait::within(Duration::from_hours(1)).poll(|why| say!("Waiting: {why}."), look).await?.or_fail(|why| why)
 }
 
 async fn list(set: &Set) -> Result<String, Failure> {

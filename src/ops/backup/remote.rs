@@ -31,7 +31,7 @@ pub(crate) fn original(set: &Set) -> Original<'_> {
 /// The Job, after its permissions and its NetworkPolicy.
 pub(crate) fn manifests(worker: &Worker, rights: &Rights) -> Vec<Object> {
     let network = Vec::from_iter(worker.network_policy().map(Object::from));
-    [worker.permissions(rights), network, vec![Object::from_json(json!(worker.job()))]].concat()
+    [rights.for_worker(worker), network, vec![Object::from_json(json!(worker.job()))]].concat()
 }
 
 /// What is wrong with running this pod in its namespace, as far as the caller may find out.

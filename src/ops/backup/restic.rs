@@ -51,7 +51,7 @@ pub(crate) struct Restic {
     /// Whether a file could not be read, for whatever reason.
     pub(super) has_failed_to_read: Cell<bool>,
     /// Whether a list of snapshots has lacked one that could not be read.
-    pub(super) has_left_out_snapshot: Cell<bool>,
+    pub(crate) has_left_out_snapshot: Cell<bool>,
     /// A temporary repository on this machine, in place of the one that the environment names.
     local: Option<PathBuf>,
 }
@@ -125,7 +125,8 @@ impl Restic {
             serde_json::from_slice(&output).map_err(|error| format!("cannot read the output of `restic snapshots`: {error}"))?;
         self.is_damaged.set(self.is_damaged.get().max(Some(damage::mark(&mut all))));
         if let Some(source) = source() {
-            all.retain(|snapshot| source.sees(snapshot));
+            // Damage concerns all sources.
+            all.retain(|snapshot| damage::is_finding(snapshot) || source.sees(snapshot));
         }
         Ok(all)
     }
@@ -344,7 +345,7 @@ impl Restic {
 }
 
 /// The source that the definition of the repository has given this Job.
-pub(super) fn source() -> Option<Source> {
+pub(crate) fn source() -> Option<Source> {
     Some(Source { name: env::var(SOURCE_VARIABLE).ok()?, cluster: env::var(CLUSTER_VARIABLE).unwrap_or_default() })
 }
 

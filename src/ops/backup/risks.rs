@@ -3,12 +3,14 @@
 use std::os::unix::fs::MetadataExt as _;
 use std::{env, fs};
 
+use guardian_backup::exchange::{DumpRestore, Server};
 use guardian_backup::jobs::{NODE_VARIABLE, REPOSITORY_FOLDER};
 use guardian_backup::risks;
 use guardian_backup::stored::Backup;
 
 use super::restic;
-use crate::ops::exchange::dump;
+use crate::ops::new::stored;
+use crate::plumbing::emptied::container;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::now;
 use crate::plumbing::runner::Runner;
@@ -21,9 +23,17 @@ pub(super) async fn find(runner: &Runner, backups: &[Backup]) -> Result<Vec<Stri
         found.extend(risks::shared_disk(&set.ledger().await?.state.capacity, &node));
     }
     if runner.policy.restores_if_empty() {
-        found.extend(dump::obstacle(runner).await?.map(|why| format!("`restoreIfEmpty` cannot restore it, because {why}.")));
+        found.extend(risks::ambiguous_backups(backups));
+        found.extend(obstacle_to_restore(runner).await?.map(|why| format!("`restoreIfEmpty` cannot restore it, because {why}.")));
     }
     Ok(found)
+}
+
+/// Why the files of this database could not be set aside, as a clause.
+async fn obstacle_to_restore(Runner { set, policy, .. }: &Runner) -> Result<Option<String>, Failure> {
+    let objects = stored::objects(&set.cluster, &set.namespace).await?;
+    let server = Server::of(&set.object, container(set, policy, None));
+    Ok(DumpRestore { server, policy, around: &Vec::from_iter(&objects), of: "", backup: "" }.obstacle())
 }
 
 /// The name of this Job's node, if the repository is on the disk that also has the Job's emptyDir.

@@ -96,7 +96,7 @@ impl Schedule {
                 }
             }
             let worker = Worker { switches: entry.switches, ..self.worker(entry.work.name(), entry.arguments) };
-            all.extend(worker.permissions(&rights));
+            all.extend(rights.for_worker(&worker));
             all.push(Object::from_json(json!(worker.cron_job(
                 &entry.cron,
                 &self.time_zone,

@@ -9,14 +9,12 @@ mod fill;
 mod plan;
 
 use guardian_backup::choice::LATEST;
-use guardian_backup::exchange::{DumpRestore, Server, VolumeChoices};
+use guardian_backup::exchange::VolumeChoices;
 use guardian_ledger::Exchange;
 pub(crate) use plan::Plan;
 
-use super::begin::container;
 use super::{Driver, PATIENCE, deadline, record};
 use crate::ops::backup::restore::{self, Chosen, Scope};
-use crate::ops::new::stored;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::runner::Runner;
 use crate::plumbing::set::Set;
@@ -33,13 +31,6 @@ pub(crate) struct Request<'a> {
 async fn choose(runner: &Runner, id: &str, of: Option<&str>) -> Result<Chosen, Failure> {
     let scope = Scope { database: None, replaces: true };
     restore::Request { id: id.to_owned(), of: of.map(str::to_owned), scope, is_into_copy: false }.choose(runner).await
-}
-
-/// Why the files of this database could not be set aside, as a clause.
-pub(crate) async fn obstacle(Runner { set, policy, .. }: &Runner) -> Result<Option<String>, Failure> {
-    let objects = stored::objects(&set.cluster, &set.namespace).await?;
-    let server = Server::of(&set.object, container(&set.object, policy));
-    Ok(DumpRestore { server, policy, around: &Vec::from_iter(&objects), of: "", backup: "" }.obstacle())
 }
 
 /// Finds the backup with which a restore has begun. It fails if this process cannot read the repository.

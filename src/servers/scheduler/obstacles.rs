@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use guardian_backup::declared::{self, Database, WORK};
 use guardian_backup::definition::proofs_of;
-use guardian_objects::Pod;
+use guardian_objects::{ContainerStatus, Pod};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::authorization::v1::SubjectAccessReview;
 use k8s_openapi::api::batch::v1::Job;
@@ -116,12 +116,14 @@ impl<'a> Obstacles<'a> {
         let trouble = if declared::has_failed(job) {
             Some(format!("has failed{}", pods.iter().find_map(last_words).map(|words| format!(": {words}")).unwrap_or_default()))
         } else if let Some(pod) = pods.iter().find(|pod| !pod.has_ended()) {
-            let waiting = pod.init_statuses().iter().chain(pod.statuses()).map(|status| status.waiting_message());
+            let waiting = pod.init_statuses().iter().chain(pod.statuses()).map(ContainerStatus::waiting_message);
             let why = waiting.chain(pod.why_unschedulable()).find(|why| !why.is_empty()).map(str::to_owned);
             let why = if why.is_some() { why } else { self.last_warning(home, pod.uid()).await? };
             why.map(|why| format!("does not start: {why}"))
-        } else {
+        } else if pods.is_empty() {
             self.last_warning(home, &uid).await?.map(|why| format!("gets no pod: {why}"))
+        } else {
+            None
         };
         self.troubles.insert(uid, (trouble.clone(), now() + USUAL_START));
         Ok(trouble)

@@ -1,14 +1,13 @@
 use serde_json::json;
 
 use super::*;
-use crate::jobs::Worker;
 
 fn read(text: &str) -> Result<Definition, String> {
     Definition::read("backups", "restic", &[(KEY.to_owned(), format!("source: production\nnamespaces: [shop]\n{text}"))].into())
 }
 
 fn pod(text: &str) -> Value {
-    json!(Worker::of(&read(text).unwrap(), "c1", "guardian:1", "job", Vec::new()).job())["spec"]["template"].take()
+    json!(read(text).unwrap().worker("c1", "guardian:1", "job", Vec::new()).job())["spec"]["template"].take()
 }
 
 #[test]

@@ -249,7 +249,7 @@ impl Change {
             }
             Self::Expansion { claim, expansion: None } => drop(state.expansions.remove(claim)),
             Self::Replacement(replacement) => state.replacement = replacement.as_deref().cloned(),
-            Self::NewLife => state.begin_anew(),
+            Self::NewLife => state.begin_after_loss(),
         }
     }
 }

@@ -1,6 +1,7 @@
 use guardian_ledger::Answer;
 use guardian_ledger::Position;
 use guardian_ledger::Restart;
+use guardian_ledger::Start;
 use guardian_ledger::{Fingerprint, Ledger};
 
 use super::*;
@@ -107,4 +108,17 @@ fn an_old_volume_on_which_the_hook_position_finds_no_data_is_empty_too() {
         assert_eq!(example.ledger.state.needs_automatic_restore(), is_empty);
         assert_eq!(holds(&View::timeless(&example.observed, example.policy.as_ref(), &example.ledger.state), 0), is_empty);
     }
+}
+
+#[test]
+fn a_stateful_set_that_returns_on_new_volumes_waits_for_a_person_while_its_ledger_remembers_data() {
+    let mut example = rebuilt();
+    settle(&mut example);
+    example.ledger.state.content.empty = None;
+    example.ledger.state.answered.insert(0, Start { volume: Some("lost".into()), ..Start::default() });
+    example.made_again("second");
+    example.new_volume(0);
+    wait_again(&mut example);
+    assert!(settle(&mut example).contains(&WaitReason::EmptyDatabase));
+    assert!(!example.ledger.state.needs_automatic_restore());
 }

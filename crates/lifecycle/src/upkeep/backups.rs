@@ -66,7 +66,7 @@ fn report_obstacle(view: &View<'_>, decision: &mut Decision) {
     let Some(declared) = &view.ledger.declared else { return };
     let namespace = &view.observed.namespace;
     let set = &view.observed.set.name;
-    let late = later(declared.since, ANSWERS_WITHIN);
+    let late = later(declared.since.max(view.observed.set.created), ANSWERS_WITHIN);
     let why = match &view.observed.announcement {
         Some(answer) if answer.repository.as_ref() == Some(&declared.plan.repository) => answer.problem.clone(),
         Some(other) if other.repository.is_none() && other.schedules.contains_key(BACKUP) => {

@@ -34,7 +34,6 @@ pub(super) mod members;
 pub(super) mod pinned;
 pub(super) mod protection;
 pub(super) mod readiness;
-pub(super) mod requests;
 pub(super) mod roles;
 pub(super) mod stop_signal;
 pub(super) mod stuck;

@@ -16,7 +16,7 @@ pub(crate) struct Backup {
     pub(crate) proof_schedule: Option<Spanned<String>>,
     /// Time zone of both schedules. Default: UTC
     pub(crate) time_zone: Option<Spanned<String>>,
-    /// If `false`, no backup is proven, and none is deleted. Use it if no copy of the StatefulSet can start
+    /// If `false`, no backup is proven, and none is deleted. It excludes `keep` and `pointInTime`. Use it if no copy of the StatefulSet can start
     pub(crate) prove: Option<Spanned<bool>>,
     /// Which backups [stay](backups.md#retention). Default: all
     pub(crate) keep: Option<Spanned<Keep>>,

@@ -15,8 +15,8 @@ pub(super) const fn patience(hold: WaitReason) -> Option<SignedDuration> {
         | WaitReason::NoFailover
         | WaitReason::SeparateDatabases
         | WaitReason::EmptyPrimary
-        | WaitReason::EmptyDatabase
         | WaitReason::BackupsBlocked => Some(AFTER_RESTART),
+        WaitReason::EmptyDatabase => Some(SignedDuration::ZERO),
         WaitReason::HeldBy
         | WaitReason::NoPod
         | WaitReason::Quorum

@@ -79,28 +79,6 @@ fn what_holds_a_set_is_shown_for_as_long_as_it_does() {
 }
 
 #[test]
-fn that_nothing_is_written_into_a_set_is_an_event_of_it_once_each_time_that_it_becomes_so() {
-    play(async |stage| {
-        let told = || stage.said("Warning StatefulSet Unguarded: ");
-        at_rest(&stage).await;
-        assert_eq!(told(), 0, "the webhook was there");
-        for times in 1..=2 {
-            stage.inject(false);
-            seconds(1).await;
-            stage.set_ready(0, times == 1);
-            seconds(60).await;
-            assert_eq!(told(), times);
-            stage.inject(true);
-            seconds(1).await;
-        }
-        stage.annotate_set(names::INJECT, Some("false"));
-        stage.inject(false);
-        seconds(1).await;
-        assert_eq!(told(), 2, "its owner wants none");
-    });
-}
-
-#[test]
 fn a_set_that_nothing_is_written_into_is_told_from_one_that_is_guarded_and_from_one_that_is_nobodys() {
     play(async |stage| {
         let shown = |value: u8| vec![format!(r#"{{namespace="shop",set="redis"}} {value}"#)];

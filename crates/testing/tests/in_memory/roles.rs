@@ -107,7 +107,7 @@ fn a_primary_whose_command_fails_keeps_its_role_while_it_is_ready_and_the_reason
             stage.until("it speaks again", |s| s.held_by().is_empty()).await;
             assert_eq!(stage.roles(), ["primary", "replica"], "{why}");
         });
-        let expected = format!("Warning StatefulSet RoleUnknown: pod redis-0 does not report its role{STAYS}: {why}");
+        let expected = format!("Normal StatefulSet RoleUnknown: pod redis-0 does not report its role{STAYS}: {why}");
         assert_eq!(stage.events(), [expected]);
     }
 }

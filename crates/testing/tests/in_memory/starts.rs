@@ -84,7 +84,7 @@ fn a_hook_that_ends_its_container_each_time_is_given_up_and_said_so() {
     });
     assert_eq!(stage.hooks().len(), 4);
     assert_eq!(
-        stage.said("Warning Pod OOMKilled: the previous container exited with code 137 (OOMKilled); rejoin is given up"),
+        stage.said("Warning Pod RejoinFailed: the previous container exited with code 137 (OOMKilled); rejoin is given up"),
         1
     );
     assert_eq!(stage.said("Warning StatefulSet HookFailed"), 1);

@@ -89,7 +89,7 @@ fn a_hook_that_fails_twice_is_tried_until_it_succeeds() {
     });
     assert_eq!(stage.attempts(), ["redis-0 1", "redis-0 2", "redis-0 3"]);
     assert_eq!(stage.told(), ["OOMKilled Retrying 1", "OOMKilled Retrying 2", "OOMKilled Succeeded 3"]);
-    assert_eq!(stage.said("Warning Pod OOMKilled"), 2, "{:#?}", stage.events());
+    assert_eq!(stage.said("Warning Pod RejoinFailed"), 2, "{:#?}", stage.events());
 }
 
 #[test]
@@ -105,8 +105,13 @@ fn a_hook_that_has_used_up_its_retries_is_said_to_fail_once_and_tried_until_it_s
     assert_eq!(stage.attempts().len(), 15);
     let told = ["Crash Retrying 1", "Crash Retrying 2", "Crash Failed 3", "Crash Failed 14", "Crash Succeeded 15"];
     assert_eq!(stage.told(), told, "the first failure and the latest");
-    assert_eq!((stage.said("Warning StatefulSet HookFailed"), stage.said("Warning Pod Crash")), (1, 3), "{:#?}", stage.events());
-    assert!(stage.events().iter().any(|e| e.starts_with("Warning StatefulSet Crash: redis-1: ")), "{:#?}", stage.events());
+    assert_eq!(
+        (stage.said("Warning StatefulSet HookFailed"), stage.said("Warning Pod RejoinFailed")),
+        (1, 3),
+        "{:#?}",
+        stage.events()
+    );
+    assert!(stage.events().iter().any(|e| e.starts_with("Warning StatefulSet RejoinFailed: redis-1: ")), "{:#?}", stage.events());
     let timed_out = stage.history().iter().any(|r| r.to_string().contains("killed at its timeout, after 30.0 s"));
     assert!(timed_out, "{:#?}", stage.history());
 }

@@ -24,6 +24,15 @@ const GRACE: Duration = Duration::from_secs(10);
 const BUFFER: usize = 256 << 10;
 const UNREACHABLE: &str = ". It cannot connect to the repository. If a NetworkPolicy restricts the Job, name the port in --egress-ports \
     or in the repository's `egressPorts`, and behind a Service its targetPort. restic says";
+/// Words in restic's messages, each with the advice for them.
+const HINTS: [(&str, &str); 3] = [
+    ("dial tcp", UNREACHABLE),
+    (
+        "bucket does not exist",
+        ". Check RESTIC_REPOSITORY. A new repository needs `restic init`, or its Job NAME-init. restic says",
+    ),
+    ("unknown authority", ". Name the certificate authority of the server in RESTIC_CACERT. restic says"),
+];
 
 /// Why restic has not succeeded.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -54,7 +63,7 @@ impl Display for ResticError {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let why = match &self.problem {
             Problem::NoRepository => {
-                return f.write_str("the repository does not exist: check RESTIC_REPOSITORY, or create it with `restic init`");
+                return f.write_str("the repository does not exist: check RESTIC_REPOSITORY, or create it with `restic init` or its Job NAME-init");
             }
             Problem::Stopped => return write!(f, "`restic {}` was stopped", self.verb),
             Problem::Damaged => {
@@ -67,7 +76,7 @@ impl Display for ResticError {
         };
         let messages = self.messages.to_string();
         // The hint comes first, because a ledger keeps only the beginning of a long message.
-        let hint = if messages.contains("dial tcp") { UNREACHABLE } else { "" };
+        let hint = HINTS.iter().find(|(words, _)| messages.contains(words)).map_or("", |(_, hint)| hint);
         write!(f, "`restic {}` has failed ({why}){hint}: {messages}", self.verb)
     }
 }

@@ -12,11 +12,11 @@ use guardian_objects::{Pod, names};
 use guardian_policy::reason;
 use kube::api::LogParams;
 
-use super::postgres::restore::{Request, Until};
-use super::postgres::source::Source;
-use super::restic::{self, Restic};
-use crate::ops::exchange::restore::Replacement;
-use crate::ops::exchange::{Driver, PATIENCE, deadline, dump, record, restore};
+use super::restore::Replacement;
+use super::{Driver, PATIENCE, deadline, dump, record, restore};
+use crate::ops::backup::postgres::restore::{Request, Until};
+use crate::ops::backup::postgres::source::Source;
+use crate::ops::backup::restic::{self, Restic};
 use crate::plumbing::cluster::call;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::printable;
@@ -28,7 +28,7 @@ use crate::plumbing::{ledger, now};
 /// How long the hook `init` may take to look at the volumes.
 const CHECKING: Wait = Wait::within(Duration::from_mins(10));
 /// How many characters of a failure the ledger keeps.
-const LONGEST_OBSTACLE: usize = 500;
+const LONGEST_OBSTACLE: usize = 450;
 const NOT_WANTED: &str = "The database no longer waits for a restore.";
 
 /// Returns a sentence about the result. The controller reports the cause of a failure while the pods go on waiting.
@@ -56,7 +56,7 @@ async fn attempt(set: &Set, volumes: VolumeChoices<'_>) -> Result<String, Failur
     let discarded = Driver::take_over(&set.cluster, &set.namespace, done).await?.discard_if_empty().await;
     discarded.unwrap_or_else(|error| say!("Warning: the empty folders are not removed: {error}"));
     set.note(|ledger| {
-        ledger.record(&ledger::decision("restore", &reason::Start::Requested, Verdict::Succeeded, summary.clone()))
+        ledger.record(&ledger::decision("restore", &reason::Start::Requested, Verdict::Succeeded, summary.clone()));
     })
     .await?;
     Ok(summary)
@@ -86,7 +86,7 @@ async fn begin(set: &Set, volumes: VolumeChoices<'_>) -> Result<String, Failure>
             let plan = Box::pin(dump::Plan::of(&runner, &request)).await?;
             if waits_without_data(&runner).await? { Box::pin(plan.automatic().run()).await } else { Ok(NOT_WANTED.to_owned()) }
         }
-        Stored::Archive(installation) => {
+        Stored::Archive(installation, end) => {
             let source = Source {
                 cluster: &set.cluster,
                 namespace: &set.namespace,
@@ -94,7 +94,7 @@ async fn begin(set: &Set, volumes: VolumeChoices<'_>) -> Result<String, Failure>
                 of: None,
                 installation: &installation,
             };
-            let request = Request { source, until: Until::Latest, keeps_subscriptions: false, ignores_failed_proofs: false };
+            let request = Request { source, until: Until::Moment(end), keeps_subscriptions: false, ignores_failed_proofs: false };
             let plan = Box::pin(Replacement::plan(&request)).await?;
             if waits_without_data(&runner).await? { Box::pin(plan.automatic().run()).await } else { Ok(NOT_WANTED.to_owned()) }
         }
