@@ -62,9 +62,9 @@ pub(super) struct Args {
 /// The reasons of all decisions, which `docs/commands.md` explains.
 const REASONS: &str = "\
     Injected, AlreadyInjected, PinnedByRecord, Restored, Removed, TemplateUnchanged, NoPolicy, NotApplicable, NotOurs, \
-    Terminating, Unreadable, ValidPolicy, InvalidPolicy, NotApproved, NotAnswered, NotRecorded, BackupsCannotRead, PolicyNotInForce,
-    AwaitsApproval, \
-    PolicyUnreadable, PolicyDeleted, NotAPolicy, NothingToGuard, BelowMinReplicas, FirstOrdinalChanged, ScaleInByMany, MembersLeave, ShutsDown, DeletionDenied, \
+    Terminating, Unreadable, ValidPolicy, InvalidPolicy, NotApproved, NotAnswered, NotRecorded, BackupsCannotRead, AwaitsApproval, \
+    PolicyNotInForce, PolicyUnreadable, PolicyDeleted, NotAPolicy, NothingToGuard, \
+    BelowMinReplicas, FirstOrdinalChanged, ScaleInByMany, MembersLeave, ShutsDown, DeletionDenied, \
     DeletesData, LosesMajority, LosesShard, SplitsData, CrashLosesWrites, DataCannotFollow, EmptySuccessor, StopsAllPods, InitCannotRun, \
     Held, Exempt, UnknownSet, SwitchChanged, NotGuarded, NotReady, WithoutRole, OnlyReplica, UnknownPod, MembersRejoin, HandingOver, \
     HandOverExpired, HandOverUnknown, GuardedUpdate, ControllerAway, VolumeSized, TooLate";

@@ -55,9 +55,10 @@ impl Args {
         let result = self.target.open(connection, async |set| match (&self.backup, self.to_time) {
             _ if self.if_empty => Box::pin(empty_database::restore(&set, volumes)).await,
             (Some(backup), _) => {
-                Box::pin(load(set, &dump::Request { backup, of: None, volumes, accepts_loss: self.accept_data_loss })).await
+                let request = dump::Request { backup, of: None, volumes, accepts_loss: self.accept_data_loss };
+                between_dumps(&set, async || load(set.clone(), &request).await).await
             }
-            (None, Some(until)) => Box::pin(replay(&set, until)).await,
+            (None, Some(until)) => between_dumps(&set, async || replay(&set, until).await).await,
             (None, None) => list(&set).await,
         });
         let result =
@@ -71,7 +72,6 @@ async fn load(set: Set, request: &dump::Request<'_>) -> Result<String, Failure> 
     if let Some(result) = dump::repeat(&set, request).await? {
         return Ok(result);
     }
-    until_no_dump_runs(&set).await?;
     let plan = Plan::of(&Runner::of(set).await?, request).await?;
     plan.description.iter().for_each(|line| say!("{line}"));
     plan.run().await
@@ -83,19 +83,24 @@ async fn replay(set: &Set, until: Until) -> Result<String, Failure> {
     if let Some(result) = restore::repeat(&request).await? {
         return Ok(result);
     }
-    until_no_dump_runs(set).await?;
     let replacement = Replacement::plan(&request).await?;
     replacement.description().iter().for_each(|line| say!("{line}"));
     replacement.run().await
 }
 
-/// The scheduler starts dumps by itself, so a Job waits where a command would refuse.
-async fn until_no_dump_runs(set: &Set) -> Result<(), Failure> {
-    let look = async || match set.ledger().await?.state.running_dump() {
-        Some(dump) => Ok(Found::Pending(format!("a dump is running in pod {}", dump.pod))),
-        None => Ok(Found::Done(())),
+/// The scheduler starts dumps by itself, so a Job waits where a command would refuse. A dump can also begin while a restore is planned.
+async fn between_dumps(set: &Set, restore: impl AsyncFn() -> Result<String, Failure>) -> Result<String, Failure> {
+    let running_dump = async || Ok::<_, Failure>(set.ledger().await?.state.running_dump().map(|dump| dump.pod.clone()));
+    let attempt = async || {
+        if let Some(pod) = running_dump().await? {
+            return Ok(Found::Pending(format!("a dump is running in pod {pod}")));
+        }
+        match Box::pin(restore()).await {
+            Err(_) if running_dump().await?.is_some() => Ok(Found::Pending("a dump has begun".to_owned())),
+            ended => ended.map(Found::Done),
+        }
     };
-    Wait::within(Duration::from_hours(1)).poll(|why| say!("Waiting: {why}."), look).await?.or_fail(|why| why)
+    Wait::within(Duration::from_hours(1)).poll(|why| say!("Waiting: {why}."), attempt).await?.or_fail(|why| why)
 }
 
 async fn list(set: &Set) -> Result<String, Failure> {
