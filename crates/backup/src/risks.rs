@@ -26,7 +26,10 @@ pub fn second_cluster(backups: &[Backup], installation: &str, now: Timestamp) ->
 /// Notices that an empty database would not be restored from these backups without a person.
 #[must_use]
 pub fn ambiguous_backups(backups: &[Backup]) -> Option<String> {
-    let why = empty_database::latest(backups).err()?;
+    // The newest backup has just been compared with the others, and gets its description next.
+    let mut described = backups.to_vec();
+    described.last_mut()?.description.get_or_insert_default();
+    let why = empty_database::latest(&described).err()?;
     Some(format!("After a loss, `restoreIfEmpty` would wait until you choose a backup, because {why}."))
 }
 
@@ -43,6 +46,13 @@ pub fn shared_disk(capacity: &Capacity, node: &str) -> Option<String> {
 mod tests {
     use super::*;
     use crate::stored::history;
+
+    #[test]
+    fn backups_are_ambiguous_only_if_no_restore_connects_them() {
+        let is_risk = |backups| ambiguous_backups(&history(backups)).is_some();
+        assert!(is_risk("1 a 100 identity=1; 2 b 100 identity=2 released"));
+        assert!(!is_risk("1 a 100 identity=1; 2 b 100 identity=2 from=a released"));
+    }
 
     #[test]
     fn only_an_installation_that_goes_on_beside_this_one_is_a_risk() {
