@@ -86,7 +86,7 @@ suite damage                   900 11
 suite stand-ins                 40 11
 suite in-place                 250 11
 
-suite argo                     600 12
+suite argo                     750 12
 suite hardened                 240 12
 
 suite leaving                  600 13

@@ -105,6 +105,9 @@ async fn comes_back(database: &Database, client: &Client, rows: u64) -> Outcome 
         until_at_rest(site.ns, database.set).await?;
         // A backup of the restored data continues the earlier ones, and is not suspect.
         site.until_first(&format!("{}.first-backup", database.set)).await?;
+        // A single MongoDB warns of a dump during which it was written to.
+        site.ns.kubectl.run(&["delete", "pod", "client"]).await?.ok()?;
+        site.run(database.set, "backup").await?;
         crate::data::until_status(site.ns, database.set, "").await.map(drop)
     })
     .await
