@@ -133,8 +133,8 @@ async fn kubernetes_rolls_out_a_correction_although_a_pod_does_not_work() -> Out
     namespace::enabled("unblocked-update", async |ns| {
         let mut app = application("app", 2);
         app["spec"]["podManagementPolicy"] = json!("OrderedReady");
-        // Each crash comes after a moment in which the pod counts as ready.
-        app["spec"]["minReadySeconds"] = json!(3);
+        // Each crash comes after a moment in which the pod counts as ready. On a busy node, that moment lasts seconds.
+        app["spec"]["minReadySeconds"] = json!(10);
         ns.kubectl.apply_objects(&[policy("app", &policy_text("app", "update: {strategy: unblock}"), &[]), app]).await?;
         ns.settled("app").await?;
         let change = async |text: &str| {
