@@ -552,20 +552,3 @@ fn an_image_for_all_containers_does_not_replace_the_one_with_the_runner() {
     let image = |list: &str| after["spec"]["template"]["spec"][list][0]["image"].clone();
     assert_eq!((image("initContainers"), image("containers")), (json!(IMAGE), json!("redis:8")));
 }
-
-#[test]
-fn a_new_stateful_set_waits_for_the_policy_that_it_names() {
-    let naming = |name: &str| {
-        let mut object = set(&plain());
-        object["metadata"]["annotations"] = json!({names::POLICY: name});
-        object.to_string()
-    };
-    let reason = |request: String| {
-        let request = request
-            .replace(r#""operation""#, r#""resource":{"group":"apps","version":"v1","resource":"statefulsets"},"operation""#);
-        validate(&Review::parse(&request).unwrap(), &facts(Some(&everything())), NOW).reason
-    };
-    assert_eq!(reason(body("CREATE", &naming("missing"), "null")), Reason::PolicyNotInForce);
-    assert_ne!(reason(body("CREATE", &naming(&everything().name), "null")), Reason::PolicyNotInForce);
-    assert_ne!(reason(body("UPDATE", &naming("missing"), &naming("missing"))), Reason::PolicyNotInForce);
-}

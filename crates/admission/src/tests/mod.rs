@@ -16,6 +16,7 @@ mod left_alone;
 mod limits;
 mod losses;
 mod mounts;
+mod named_policy;
 mod pinned;
 mod priority;
 mod properties;
