@@ -304,8 +304,8 @@ async fn one_flag_of_guard_lets_the_volume_grow() -> Outcome {
         let plan = guard("360Mi").await?.ok()?.stdout;
         assert!(plan.contains("grow up to 360Mi") && plan.contains("reserve of 48 MiB"), "{plan}");
         assert!(guard("1Gi").await?.stderr.contains("does not change the existing policy"));
-        until_reserves(ns, &[ReserveState::Held]).await?;
-        ns.kubectl.exec(FIRST, &["sh", "-c", &format!("head -c 170000000 /dev/zero > {FILLER}")]).await?;
+        // The pod has not restarted, so it has no reserve yet.
+        ns.kubectl.exec(FIRST, &["sh", "-c", &format!("head -c 220000000 /dev/zero > {FILLER}")]).await?;
         patiently(async || ns.until_file_system_has(FIRST, FILLER, 360).await).await
     })
     .await
