@@ -38,7 +38,7 @@ use std::time::Duration;
 pub(super) use agent::address;
 use failures::Failures;
 use futures::channel::mpsc;
-use futures::{SinkExt as _, StreamExt as _};
+use futures::{FutureExt as _, SinkExt as _, StreamExt as _};
 use guardian_cluster::clock::Clock;
 use guardian_cluster::errors;
 use guardian_cluster::mutex::Mutex;
@@ -59,7 +59,7 @@ use roles::Roles;
 pub use samples::Samples;
 use tokio::sync::Notify;
 use tokio::task::{Id, JoinError, JoinSet};
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep_until, timeout};
 use writes::Writes;
 
 use super::metrics::Metrics;
@@ -92,6 +92,13 @@ pub(super) struct Collector {
 }
 
 type Done = Result<(), ExecError>;
+
+/// What a running exec reports before it ends.
+enum Progress {
+    Answer(Collected),
+    /// The time for the answer to `role` has passed. The exec goes on, so that a slow API server gets no further ones.
+    RoleIsDue,
+}
 
 impl Collector {
     pub(super) fn new(exec: Arc<dyn Exec>, clock: Clock, samples: Samples, metrics: Metrics) -> Self {
@@ -202,11 +209,11 @@ impl Collector {
                 () = self.changed.notified() => {}
                 () = sleep_until(wake.unwrap_or_else(Instant::now)), if wake.is_some() => {}
                 key = kills.next() => self.queue.lock().killed(&key),
-                Some((number, line)) = answers.next() => news.extend(self.answer(number, line)),
+                Some((number, progress)) = answers.next() => news.extend(self.advance(number, progress)),
                 Some(done) = tasks.join_next_with_id() => {
                     // All its answers have arrived by now, and are handled before its end.
-                    while let Ok((number, line)) = answers.try_recv() {
-                        news.extend(self.answer(number, line));
+                    while let Ok((number, progress)) = answers.try_recv() {
+                        news.extend(self.advance(number, progress));
                     }
                     let id = done.as_ref().map_or_else(JoinError::id, |(id, _)| *id);
                     let number = numbers.remove(&id);
@@ -229,7 +236,7 @@ impl Collector {
         tasks: &mut JoinSet<Done>,
         numbers: &mut BTreeMap<Id, u64>,
         free: &mut Instant,
-        answered: &mpsc::UnboundedSender<(u64, Collected)>,
+        answered: &mpsc::UnboundedSender<(u64, Progress)>,
     ) -> Option<Instant> {
         let now = Instant::now();
         let mut queue = self.queue.lock();
@@ -247,6 +254,7 @@ impl Collector {
             let (exec, answered) = (Arc::clone(&self.exec), answered.clone());
             // One answer per query and volume, and one line of resource usage. Anything beyond that is dropped.
             let mut left = queries.request.probes.len() + queries.request.volumes.len() + 1;
+            let patience = queue.awaited_role(number).map(|(_, patience)| patience);
             let task = tasks.spawn(async move {
                 let mut hear = |line| {
                     if left > 0
@@ -257,15 +265,33 @@ impl Collector {
                     {
                         left -= 1;
                         // `drive` owns the receiver and this task.
-                        let _ = answered.unbounded_send((number, line));
+                        let _ = answered.unbounded_send((number, Progress::Answer(line)));
                     }
                 };
-                match &agent {
-                    Some(agent) => agent::ask(&*exec, agent, &queries, &mut hear).await,
-                    None => exec.collect(&queries, &mut hear).await,
+                let mut asking = match &agent {
+                    Some(agent) => agent::ask(&*exec, agent, &queries, &mut hear).boxed(),
+                    None => exec.collect(&queries, &mut hear),
+                };
+                if let Some(patience) = patience {
+                    if let Ok(done) = timeout(patience, &mut asking).await {
+                        return done;
+                    }
+                    let _ = answered.unbounded_send((number, Progress::RoleIsDue));
                 }
+                asking.await
             });
             numbers.insert(task.id(), number);
+        }
+    }
+
+    /// Handles what an exec reports. Returns the StatefulSet if something about it has changed.
+    fn advance(&self, number: u64, progress: Progress) -> Option<SetKey> {
+        match progress {
+            Progress::Answer(line) => self.answer(number, line),
+            Progress::RoleIsDue => {
+                let ((set, container), patience) = self.queue.lock().awaited_role(number)?;
+                self.roles.miss(&set, &container.pod_uid, patience).then_some(set)
+            }
         }
     }
 

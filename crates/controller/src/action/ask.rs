@@ -64,6 +64,7 @@ pub(crate) fn queries(
                 agent,
                 monitor: policy.monitor.clone().filter(|_| is_main),
                 steady: policy.rules.iter().filter_map(absent_metric).collect(),
+                fails_over_after: policy.take_over().map(|rules| rules.after),
             });
             wanted.queries.push(query);
         }

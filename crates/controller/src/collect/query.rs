@@ -41,9 +41,18 @@ pub(crate) struct ContainerQueries {
     pub(crate) monitor: Option<Arc<Monitor>>,
     /// The queries that keep their interval after a timeout, because a rule with `absent` waits for their failures.
     pub(crate) steady: Vec<String>,
+    /// How long the primary may be silent before a failover begins, if the policy has one.
+    pub(crate) fails_over_after: Option<Duration>,
 }
 
 impl ContainerQueries {
+    /// How long the answer to `role` may take before the pod counts as silent. The previous answer came one interval before the
+    /// question, so this time ends when a failover is due. A question to a lost node can take longer than that to fail.
+    pub(super) fn role_patience(&self) -> Option<Duration> {
+        let role = self.queries.iter().find(|query| query.is_role())?;
+        Some(self.fails_over_after?.saturating_sub(role.every()))
+    }
+
     /// Whether the monitor is asked about the query with this name.
     pub(super) fn is_monitored(&self, name: &str) -> bool {
         self.monitor.as_ref().is_some_and(|monitor| monitor.checks.iter().any(|check| check == name))

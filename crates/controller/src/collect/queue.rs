@@ -141,6 +141,13 @@ impl Queue {
         self.containers.get(key)?.wanted.queries.iter().any(Query::is_role).then(|| key.clone())
     }
 
+    /// If an exec waits for the role of a pod that can be failed over: its container, and how long the answer may take.
+    pub(super) fn awaited_role(&self, exec: u64) -> Option<(Key, Duration)> {
+        let key = self.key(exec)?;
+        let state = self.containers.get(key).filter(|state| state.awaits_role(exec))?;
+        Some((key.clone(), state.wanted.role_patience()?))
+    }
+
     /// The shortest interval of the queries in a container.
     pub(super) fn shortest(&self, key: &Key) -> Option<Duration> {
         self.containers.get(key)?.wanted.queries.iter().map(Query::every).min()

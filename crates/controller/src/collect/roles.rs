@@ -88,6 +88,15 @@ impl Roles {
         all.get_mut(set).and_then(|reports| reports.get_mut(pod_uid)).is_some_and(|report| record_answer(report, told, now))
     }
 
+    /// Counts a pod as silent, because its answer has been awaited for this long. Returns whether that is new.
+    pub(crate) fn miss(&self, set: &SetKey, pod_uid: &str, waited: Duration) -> bool {
+        let mut all = self.reports.lock();
+        let report = all.get_mut(set).and_then(|reports| reports.get_mut(pod_uid));
+        let Some(report) = report.filter(|report| report.silence.is_none()) else { return false };
+        let why = format!("the pod has not answered within {waited:?}");
+        record_answer(report, Err((why, Fault::Connection)), self.clock.now())
+    }
+
     /// Forgets what these pods have said, because they said it before their `join` or `rejoin` had ended.
     pub(crate) fn forget(&self, set: &SetKey, pods: &[String]) {
         let mut all = self.reports.lock();

@@ -143,6 +143,11 @@ impl ContainerState {
         (request, self.agent.clone().filter(|_| !afresh))
     }
 
+    /// Whether this exec has asked for the role, and has no answer yet.
+    pub(super) fn awaits_role(&self, exec: u64) -> bool {
+        self.queries.get("role").is_some_and(|role| role.under_way == Some(exec))
+    }
+
     /// Ends a query of this exec. Without a `sample`, the agent has no answer yet.
     pub(super) fn answered(&mut self, exec: u64, name: &str, sample: Option<&Sample>, now: Instant) -> Option<Ended> {
         let was_down = self.pulse().is_some_and(|pulse| pulse.failed);

@@ -1,7 +1,6 @@
 use std::collections::VecDeque;
 use std::net::SocketAddr;
 
-use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use guardian_cluster::runner::{Installation, Installed, OnAnswer, Order, Queries, Removal};
 use guardian_hook::protocol::{Outcome, Program, RunResult, Tail};
@@ -162,6 +161,7 @@ fn asking(pod: &str, metrics: &[(&str, u64)]) -> ContainerQueries {
         agent: None,
         monitor: None,
         steady: Vec::new(),
+        fails_over_after: None,
     }
 }
 
@@ -328,6 +328,34 @@ async fn a_container_has_ended_if_its_runner_was_killed_and_the_next_one_does_no
         stage.go_on(Duration::from_secs(6)).await;
         assert_eq!(stage.asked(begun, "a"), asked, "{row}");
         assert_eq!(stage.report("a").unwrap().silence.map(|silence| silence.fault), fault, "{row}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_pod_that_does_not_answer_is_silent_when_its_failover_is_due() {
+    let hangs: Word = (Duration::from_secs(100), Err(|| ExecError::Cut));
+    for after in [6, 9, 14, 30] {
+        let (stage, begun) = (Stage::new(), Instant::now());
+        stage.says("a", [(SOON, Ok("primary 1")), hangs]);
+        let asked = ContainerQueries { fails_over_after: Some(Duration::from_secs(after)), ..asking("a", &[]) };
+        stage.collector.keep(&set("shop"), None, [(container("a"), asked)].into());
+        stage.go_on(Duration::from_secs(60)).await;
+        let silence = stage.report("a").unwrap().silence.unwrap();
+        assert_eq!((silence.since.as_second(), silence.fault), (after.cast_signed(), Fault::Connection));
+        assert_eq!(stage.asked(begun, "a"), [0, 5], "the question goes on, and no other one begins");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn neither_a_late_answer_nor_a_slow_metric_leaves_a_pod_silent() {
+    for (role_takes, changes) in [(Duration::from_secs(3), 2), (SOON, 1)] {
+        let stage = Stage::new();
+        stage.says("a", [(role_takes, Ok("primary 1"))]);
+        stage.pods.takes.lock().insert("metrics.slow".to_owned(), Duration::from_secs(4));
+        let asked = ContainerQueries { fails_over_after: Some(Duration::from_secs(7)), ..asking("a", &[("slow", 60)]) };
+        stage.collector.keep(&set("shop"), None, [(container("a"), asked)].into());
+        assert_eq!(stage.go_on(Duration::from_secs(4)).await["shop"], changes);
+        assert_eq!(stage.report("a").unwrap().silence, None);
     }
 }
 
