@@ -2,10 +2,12 @@
 //!
 //! | module | what |
 //! |---|---|
+//! | `compression` | the level at which new data is compressed |
 //! | `findings` | the check of the repository, and what is stored about damage |
 //! | `process` | one process of restic: its messages, and how it is ended without leaving a lock |
 //! | `relay` | the way by which data reaches `restic backup` |
 
+mod compression;
 mod findings;
 mod process;
 pub(crate) mod relay;
@@ -159,8 +161,8 @@ impl Restic {
         let tags = Vec::from_iter(tags.iter().cloned().chain(source().iter().flat_map(Source::tags))).join(",");
         let command = relay.command()?;
         let flags = ["backup", "--quiet", "--json", "--force", "--host", host, "--tag", &tags, "--stdin-filename", file];
-        let arguments: Vec<&str> =
-            flags.into_iter().chain(["--stdin-from-command", "--"]).chain(command.iter().map(String::as_str)).collect();
+        let flags = flags.into_iter().chain(compression::flag().await).chain(["--stdin-from-command", "--"]);
+        let arguments: Vec<&str> = flags.chain(command.iter().map(String::as_str)).collect();
         let restic = async {
             let _ends_the_writer = stop.drop_guard_ref();
             self.locking(&arguments, &mut output, &stop).await
