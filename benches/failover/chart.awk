@@ -4,6 +4,8 @@ BEGIN {
   incident["killed"] = "The primary crashes at every start"
   incident["power"] = "The primary's node loses power"
   incident["cut"] = "The primary's node is cut off from the network"
+  incident["leader"] = "That node also had the leading controller"
+  incident["planned"] = "The primary hands over as planned"
   incident["drain"] = "The primary's node loses power during a drain"
   label["postgres"] = "PostgreSQL, guarded"; label["patroni"] = "PostgreSQL with Patroni"
   label["redis"] = "Redis, guarded"; label["sentinel"] = "Redis with Sentinel"

@@ -1,20 +1,24 @@
 #!/bin/bash
 # run.sh [SYSTEM[,SYSTEM...]...]: what a client sees when the primary is lost, on our own cluster. Systems that are joined by commas suffer the same fault at the
 # same time. By default they take turns, because they would compete for the processors, and for the one change a second that kube-proxy applies.
-# Each system waits 20 s for a silent primary. Neither PostgreSQL waits for a server that has crashed (`recovery`, `primary_start_timeout`).
+# The guarded PostgreSQL waits AFTER (6s) for a silent primary. All others wait 20 s, which is the least that Patroni allows.
+# Neither PostgreSQL waits for a server that has crashed (`recovery`, `primary_start_timeout`).
 # Each line is the median of ROUNDS (5), with the lowest and the highest value. The INCIDENTS are:
 #   killed  the server is killed at each start
 #   power   its node has no power
 #   cut     its node is cut off, and is back after CUT (120) seconds
+#   leader  like `power`, and the leading controller is on that node too
+#   planned the primary hands over, after an eviction or a request to Patroni. It runs only if INCIDENTS names it
 #   drain   its node loses power just after an eviction of the primary was requested. It runs only if INCIDENTS names it
-# Each round has new databases, whose primaries are on node 1; the guardian is not. A client on node 0 begins to write a new number every 0.2 s.
+# Each round has new databases, whose primaries are on node 1. Except in `leader`, no pod of the guardian is there.
+# A client on node 0 begins to write a new number every EVERY (0.2) seconds.
 # It waits for no earlier attempt, because the timeout of 2 s would then add up to 2 s to a pause.
 # During `cut`, a second one on node 1 writes to the address of the old primary. GUARDIAN is the binary that opts the namespaces in.
 # A second table divides the pauses of the guarded systems into phases, by the times in their history.
 # The system `unguarded` is a Redis without any failover. CHART names an SVG file for a picture of the first table.
 set -euo pipefail; cd "$(dirname "$0")/../.."
 [ $# -gt 0 ] || set -- postgres patroni redis sentinel unguarded
-systems=() rounds=${ROUNDS:-5} incidents=${INCIDENTS:-killed power cut} guardian=${GUARDIAN:-guardian} work=$(mktemp -d) prefix=''
+systems=() rounds=${ROUNDS:-5} incidents=${INCIDENTS:-killed power leader cut} guardian=${GUARDIAN:-guardian} work=$(mktemp -d) prefix=''
 finish() {
   e2e/cluster/node-thaw.sh 1 > /dev/null 2>&1 || e2e/cluster/node-start.sh 1 > /dev/null 2>&1 || true
   kubectl uncordon node-0 node-1 node-2 > /dev/null; [ -n "${KEEP:-}" ] || remove; rm -rf "$work"
@@ -54,7 +58,7 @@ ask() { k exec far -- sh -c "$(commands)"$'\n'"$1"; }
 client() {                                           # name, node, first number, address
   local image=redis:7-alpine; [ "$(set_of)" = redis-sts ] || image=postgres:15
   k run "$1" --image=$image --restart=Never --env="HOST=${4:-}" --overrides="{\"spec\": {\"nodeName\": \"$2\", \"terminationGracePeriodSeconds\": 0}}" \
-    --command -- sh -c "$(commands)"$'\n'"n=$3; while :; do { ! put \$n > /dev/null 2>&1 || echo \$n; } & n=\$((n + 1)); sleep 0.2; done" > /dev/null
+    --command -- sh -c "$(commands)"$'\n'"n=$3; while :; do { ! put \$n > /dev/null 2>&1 || echo \$n; } & n=\$((n + 1)); sleep ${EVERY:-0.2}; done" > /dev/null
   # One stream for each client, because a kubectl for each poll would take the processors from the failovers. It ends with the pod.
   k wait "pod/$1" --for=condition=Ready --timeout=2m > /dev/null
   k logs "$1" --follow --request-timeout=15m > "$work/$prefix-$system-$1" 2> /dev/null &
@@ -64,11 +68,12 @@ client() {                                           # name, node, first number,
 would_be_guarded() { k apply --dry-run=server -f "$1" -o yaml | grep guardian-init; }
 first_pod() {
   kubectl create namespace "$prefix-$system" > /dev/null
-  local example=examples/${system/redis/redis-failover} manifest=benches/failover/$system.yaml
+  local example=examples/${system/redis/redis-failover} manifest=benches/failover/$system.yaml after=20s
+  [ "$system" != postgres ] || after=${AFTER:-6s}
   if [ -d "$example" ]; then
     "$guardian" enable "$prefix-$system" > /dev/null
     within 60 sh -c "'$guardian' explain --full -f $example/policy.yaml |
-      sed 's/after: 30s/after: 20s/; s/^\( *\)loss: none/&\n\1recovery: 0s/' | kubectl --namespace $prefix-$system apply -f -"
+      sed 's/after: 30s/after: $after/; s/^\( *\)loss: none/&\n\1recovery: 0s/' | kubectl --namespace $prefix-$system apply -f -"
     manifest=$example/statefulset.yaml
     within 60 would_be_guarded "$manifest"
   fi
@@ -118,6 +123,34 @@ killed() {
 }
 # The network goes first, because a machine without power does not close its connections.
 power() { e2e/cluster/node-freeze.sh 1; e2e/cluster/node-kill.sh 1 > /dev/null; each takes_over; e2e/cluster/node-start.sh 1 > /dev/null; }
+controllers_on() { kubectl -n stateful-guardian get pods -o name --field-selector "spec.nodeName$1" | grep guardian-controller; }
+restart_controllers() { # nodes to avoid, pods...
+  local avoided; read -ra avoided <<< "$1"
+  kubectl cordon "${avoided[@]}"
+  kubectl -n stateful-guardian delete "${@:2}"
+  kubectl -n stateful-guardian rollout status deployment guardian-controller --timeout=2m
+  kubectl uncordon "${avoided[@]}"
+} > /dev/null
+leads_on_node_1() {
+  local holder; holder=$(kubectl -n stateful-guardian get lease guardian-controller -o jsonpath='{.spec.holderIdentity}')
+  [[ $holder = "$(controllers_on =node-1 | sed 's|^pod/||')"* ]]
+}
+# One controller moves to node 1, and takes the Lease when the other one is replaced.
+leader() {
+  restart_controllers 'node-0 node-2' "$(controllers_on '!=node-1' | head -n 1)"
+  restart_controllers node-1 "$(controllers_on '!=node-1')"
+  within 60 leads_on_node_1
+  sleep $((10 + RANDOM % 3))
+  power
+}
+hand_over() {
+  if [ "$system" = patroni ]; then
+    k exec postgres-0 -- python3 -c 'import urllib.request as web; web.urlopen("http://127.0.0.1:8008/switchover", b"{\"leader\": \"postgres-0\"}")'
+  else
+    evict
+  fi
+}
+planned() { each hand_over; each takes_over; }
 evict() {
   local pod; pod=$(set_of)-0
   # The guardian refuses it until its switchover has ended.
@@ -145,8 +178,8 @@ measure() {                                          # incident
     $2 >= 1000000 { near = now; next }
     before && now - before > gap { gap = now - before; again = now }
     { before = now }
-    END { printf "%.3f %.3f\n", again - gap, again > pause; printf "%.1f %d %.1f %d\n", gap, lost, (near > again ? near - again : 0), person }' - "$log" | tee -a "$work/$1-$system" | sed "s/^/$1 $system: /" >&2
-  [ -e "benches/failover/$system.yaml" ] || phases | tee -a "$work/phases-$1-$system" | sed "s/^/$1 $system, phases: /" >&2
+    END { printf "%.3f %.3f\n", again - gap, again > pause; printf "%.2f %d %.1f %d\n", gap, lost, (near > again ? near - again : 0), person }' - "$log" | tee -a "$work/$1-$system" | sed "s/^/$1 $system: /" >&2
+  [ -e "benches/failover/$system.yaml" ] || [ "$1" = planned ] || phases | tee -a "$work/phases-$1-$system" | sed "s/^/$1 $system, phases: /" >&2
 }
 # Prints the seconds from the last write to the decision, to the first answers of `fence`, to the start of `failover`, to its end, and to the next write.
 phases() {
