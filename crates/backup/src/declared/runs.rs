@@ -48,7 +48,9 @@ impl Database<'_> {
     #[must_use]
     pub fn runs(&self, now: Timestamp) -> Vec<Run> {
         if self.state.needs_automatic_restore() {
-            let since = self.state.content.empty.as_ref().map_or(now, |empty| empty.since);
+            // A restore that has reached a new stage has made progress, so its next interruption gets a short pause again.
+            let progressed = self.state.open_exchange().map(|exchange| exchange.since);
+            let since = progressed.or(self.state.content.empty.as_ref().map(|empty| empty.since)).unwrap_or(now);
             return vec![self.run(&self.restore_worker("if-empty", Some("--if-empty")), RESTORE, since)];
         }
         let first_runs = self.entries().into_iter().filter(|entry| self.has_started() && self.lacks_first(entry.work, now));

@@ -120,3 +120,18 @@ fn a_job_is_repeated_after_a_pause_and_never_ended_while_it_runs() {
         assert_eq!(run.next(stored.as_ref(), NOW + SignedDuration::from_secs(seconds)), expected, "{seconds}");
     }
 }
+
+#[test]
+fn the_pause_of_a_restore_grows_only_while_it_makes_no_progress() {
+    let mut example = Example::new();
+    let long_ago = NOW - SignedDuration::from_hours(1);
+    example.state.content.empty = Some(EmptyDatabase { wants_restore: true, since: long_ago, ..EmptyDatabase::default() });
+    let failed = json!({"conditions": [{"type": "Failed", "status": "True", "lastTransitionTime": NOW}]});
+    for (stage_began, expected) in [(None, Next::Wait), (Some(long_ago), Next::Wait), (Some(NOW), Next::Delete)] {
+        let restore = |since| Exchange { is_automatic: true, replay: Some(Replay::default()), since, ..Exchange::default() };
+        example.state.exchanges = Vec::from_iter(stage_began.map(restore));
+        let run = example.database().runs(NOW).remove(0);
+        let stored = Job { status: serde_json::from_value(failed.clone()).unwrap(), ..run.job.clone() };
+        assert_eq!(run.next(Some(&stored), NOW + SignedDuration::from_secs(30)), expected, "{stage_began:?}");
+    }
+}
