@@ -351,6 +351,11 @@ pub(crate) fn source() -> Option<Source> {
     Some(Source { name: env::var(SOURCE_VARIABLE).ok()?, cluster: env::var(CLUSTER_VARIABLE).unwrap_or_default() })
 }
 
+/// Whether this is a failure of restic.
+pub(super) fn has_caused(error: &Failure) -> bool {
+    error.cause::<ResticError>().is_some()
+}
+
 /// Whether restic has failed because stored data is missing or wrong.
 pub(super) fn is_damage(error: &Failure) -> bool {
     error.cause().is_some_and(|error: &ResticError| error.problem == Problem::Damaged)

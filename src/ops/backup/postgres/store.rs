@@ -1,30 +1,43 @@
 //! `guardian backup log` and `guardian backup base`: they archive the primary of a StatefulSet, and record the window in its ledger.
 
+use std::time::Duration;
+
 use guardian_backup::copy::FirstPod;
 use guardian_backup::loss::compare_with_repository;
 use guardian_backup::postgres::{Archive, BaseSchedule};
 use guardian_backup::stored::Hosts;
 use guardian_ledger::backup_steps::{self, BASE, LOG, MERGE};
 use guardian_objects::quantity::counted;
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
 
 use super::archiver::{self, Archiver};
 use super::repository::{InRestic, Repository as _};
 use super::server::{self, InPod};
 use crate::ops::backup::damage;
-use crate::ops::backup::restic::Restic;
+use crate::ops::backup::restic::{self, Restic};
 use crate::ops::backup::step::{self, Settings, unless_stopped};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::now;
 use crate::plumbing::runner::Runner;
 use crate::plumbing::set::Set;
 
+/// The time in which a switchover usually ends, or a replaced pod is back.
+const RESTART: Duration = Duration::from_secs(20);
+
 /// Stores the log that the repository lacks, and records the window. It fails unless that window has grown.
 pub(crate) async fn log(set: &Set, settings: &Settings) -> Result<String, Failure> {
     let (began, mut window) = (now(), None);
     let ended = step::interruptible(LOG, settings.timeout, async |stop| {
-        let (runner, repository) = (Runner::of(set.clone()).await?, InRestic::new(set.full_name(), stop));
-        let (archiver, mut archive) = begin(&runner, &repository).await?;
-        let log = archiver.log(&mut archive).await?;
+        let runner = Runner::of(set.clone()).await?;
+        let repository = InRestic::new(set.full_name(), stop);
+        let attempt = async || {
+            let (archiver, mut archive) = begin(&runner, &repository).await?;
+            let log = archiver.log(&mut archive).await?;
+            Ok((archive, log))
+        };
+        let is_scheduled = !settings.schedules.is_empty();
+        let (archive, log) = if is_scheduled { with_second_chance(stop, attempt).await? } else { attempt().await? };
         window = Some(archive.last_window(set.uid()));
         let explain = |why: String| damage::quoting_stored(&why, format!("the log is stored, but {why}"));
         let grown = archive.growing_window(set.uid()).map_err(explain)?;
@@ -38,6 +51,18 @@ pub(crate) async fn log(set: &Set, settings: &Settings) -> Result<String, Failur
         damage::note(&mut ledger.state, &ended, began);
     });
     recorded.await.and(ended)
+}
+
+/// Repeats an attempt once, unless the repository is at fault. A switchover or an update ends the sessions of the run that it meets,
+/// which must not raise an alarm.
+async fn with_second_chance<T>(stop: &CancellationToken, attempt: impl AsyncFn() -> Result<T, Failure>) -> Result<T, Failure> {
+    let error = match Box::pin(attempt()).await {
+        Err(error) if !restic::has_caused(&error) && !damage::has_caused(&error) && !stop.is_cancelled() => error,
+        ended => return ended,
+    };
+    say!("Trying again in {} s: {error}", RESTART.as_secs());
+    stop.run_until_cancelled(sleep(RESTART)).await.ok_or(error)?;
+    Box::pin(attempt()).await
 }
 
 /// Makes a base backup, unless `schedule` says that none is due. Then it merges the log of finished days.
@@ -98,4 +123,26 @@ pub(crate) async fn begin<'a>(
     let volume = first.as_ref().map_or(0, |first| first.largest_of_any_pod(&claims));
     let image = first.as_ref().map(FirstPod::image).unwrap_or_default();
     Ok((Archiver { repository, primary, installation: set.uid(), volume, image }, archive))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn only_the_first_failure_of_a_server_gets_a_second_chance() {
+        for (failures, is_damage, expected) in
+            [(0, false, (true, 1)), (1, false, (true, 2)), (2, false, (false, 2)), (1, true, (false, 1))]
+        {
+            let attempts = Cell::new(0);
+            let attempt = async || {
+                attempts.update(|count| count + 1);
+                if attempts.get() > failures { Ok(()) } else { Err(damage::failure(is_damage, "it has failed".to_owned())) }
+            };
+            let ended = with_second_chance(&CancellationToken::new(), attempt).await;
+            assert_eq!((ended.is_ok(), attempts.get()), expected, "{failures} failures");
+        }
+    }
 }
