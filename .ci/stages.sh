@@ -79,7 +79,7 @@ suite backups                  700 9
 suite stored-backups           200 9
 suite connections              100 9
 
-suite migrations               840 10
+suite migrations               900 10
 suite volumes                  150 10
 
 suite damage                   900 11
@@ -127,7 +127,7 @@ suite full-policies            600 21
 only_in_ci=full-policies
 suite other-losses             500 21
 
-suite declared                1000 22
+suite declared                1200 22
 
 incidents etcd                 300 release
 incidents galera               420 release

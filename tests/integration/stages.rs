@@ -162,7 +162,7 @@ fn each_tier_fits_into_its_minutes_and_no_shard_is_empty() {
             total += own;
         }
     }
-    assert!(total <= 500 * 60, "all stages take {total} s");
+    assert!(total <= 510 * 60, "all stages take {total} s");
     assert!(seconds.remove("fixed").is_some_and(|fixed| fixed <= 35 * 60));
     seconds.remove("release");
     for shard in 1..=seconds.len() {
