@@ -54,8 +54,8 @@ async fn until_delivery_is_reported() -> Outcome {
 async fn expect_no_heartbeat(receiver: &Receiver) -> Outcome {
     let count = |request: &str| receiver.log().matches(request).count();
     let heartbeats = count("GET /token/beat");
-    let refusals = count("503 POST /token");
-    let is_repeated = async || expect(count("503 POST /token") >= refusals + 3, &receiver.log());
+    let refusals = count("503 POST /token ");
+    let is_repeated = async || expect(count("503 POST /token ") >= refusals + 3, &receiver.log());
     patiently(async || eventually("the message is repeated", is_repeated).await).await?;
     assert_eq!(count("GET /token/beat"), heartbeats, "{}", receiver.log());
     Ok(())
@@ -92,7 +92,10 @@ async fn story(ns: &Namespace) -> Outcome {
 
     let url = format!("https://{}/token", receiver.address);
     shell(&root(), &create_secret.replace("webhook-url.txt", &format!("<(echo {url})"))).await?.ok()?;
-    let further = json!({"stringData": {"heartbeat-url": format!("{url}/beat"), "ca.crt": receiver.certificate}});
+    let own_address = format!("url.{}", ns.name);
+    let keys =
+        json!({"heartbeat-url": format!("{url}/beat"), "ca.crt": receiver.certificate, own_address: format!("{url}/team")});
+    let further = json!({"stringData": keys});
     of_guardian().run(&["patch", "secret/notify", "-p", &further.to_string()]).await?.ok()?;
     change_leader().await?;
     until_it_has("503 POST /token").await?;
@@ -116,6 +119,10 @@ async fn story(ns: &Namespace) -> Outcome {
     until_it_has(&format!("Resolved {id}")).await?;
     until_it_has(&format!("Resolved {webhook}")).await?;
     assert_eq!(receiver.log().matches(&format!("Problem {id}")).count(), 1, "{}", receiver.log());
+    for request in receiver.log().split("200 POST ") {
+        let other_problem = if request.starts_with("/token/team ") { &webhook } else { &id };
+        assert!(!request.contains(other_problem), "a message has gone to the wrong address: {request}");
+    }
     Ok(())
 }
 

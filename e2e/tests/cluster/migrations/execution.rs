@@ -180,6 +180,23 @@ async fn a_primary_with_read_replicas_moves_to_another_chart_with_another_name_a
 }
 
 #[tokio::test]
+async fn a_database_moves_to_another_storage_class_under_another_name_and_keeps_its_service() -> Outcome {
+    namespace::enabled_within("other-class", WITHIN, async |ns| {
+        let digest = with_data(ns, "postgres-basic", SET, "shop").await?;
+        let rename = "/^kind: StatefulSet/,/^spec/s/name: postgres/name: moved/";
+        let other_class = r"s/accessModes.*/&\n      storageClassName: csi-netdisk/";
+        let release = format!("<(sed '{rename}; {other_class}' {OFFICIAL})");
+        let upgrade = format!("kubectl -n shop apply -f {release} && kubectl -n shop delete --wait=false statefulset {SET}");
+        with_release(ns, SET, SideName::New, &migrate(SET, &format!("-f {release}")), &upgrade).await?;
+        writer::lost_nothing(ns, "moved-0").await?;
+        assert_eq!(sql(ns, "moved-0", DIGEST).await?, digest);
+        assert_eq!(ns.kubectl.get("pvc", "data-moved-0").await?["spec"]["storageClassName"], "csi-netdisk");
+        until_status(ns, "moved", "").await.map(drop)
+    })
+    .await
+}
+
+#[tokio::test]
 async fn the_replicas_of_the_full_policy_follow_the_new_version_and_the_old_one_again() -> Outcome {
     namespace::enabled_within("execute-full", WITHIN, async |ns| {
         let digest = with_data(ns, "postgres", "postgres-primary", "postgres").await?;
