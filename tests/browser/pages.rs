@@ -147,6 +147,22 @@ fn at_400_pixels_nothing_has_to_be_scrolled_sideways() {
     }
 }
 
+#[test]
+fn at_1300_pixels_a_database_that_is_down_says_so_and_what_is_in_progress_has_room() {
+    let scene = Scene::new();
+    scene.night(false);
+    let dashboard = scene.dashboard(&[]);
+    let browser = at(&dashboard.address);
+    let size = json!({"width": 1300, "height": 900, "deviceScaleFactor": 1, "mobile": false});
+    browser.tools("Emulation.setDeviceMetricsOverride", &size);
+    let row = |set: &str| format!("document.querySelector('#sets a[href$=\"/{set}\"]').closest('tr')");
+    browser.until(&format!("{}.textContent.includes('Down')", row("galera")));
+    assert_eq!(browser.value(&format!("{}.textContent.includes('Down')", row("etcd"))), false);
+    let width = browser.value(&format!("{}.lastElementChild.getBoundingClientRect().width", row("galera")));
+    assert!(width.as_f64().is_some_and(|pixels| pixels >= 180.0), "the column has {width} pixels");
+    assert_eq!(browser.value("document.documentElement.scrollWidth <= innerWidth"), true);
+}
+
 /// What somebody sees on a telephone at night.
 #[test]
 fn the_page_of_a_cluster_that_waits_says_first_for_whom_and_has_the_command_that_helps() {
