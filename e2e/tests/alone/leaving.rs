@@ -77,7 +77,8 @@ async fn obstacles_and_remedies(ns: &Namespace) -> Outcome {
     // Without room for the trial, only the restarted pod shows the obstacle.
     ns.kubectl.run(&["create", "quota", "one-pod", "--hard=pods=1"]).await?.ok()?;
     ns.kubectl.run(&["wait", "--for=jsonpath={.status.used.pods}=1", "quota/one-pod"]).await?.ok()?;
-    let said = guard(ns).await?.stderr;
+    is_refused(ns, "--accept-outage").await?;
+    let said = shell(&format!("guardian guard -n {} app --restart --accept-outage --yes", ns.name)).await?.stderr;
     expect(said.contains("inMemory") && said.contains("The change is taken back"), &said)?;
     ns.kubectl.run(&["delete", "quota", "one-pod"]).await?.ok()?;
     ns.kubectl.apply_objects(&[policy("app", &policy_text(&format!("{HOOKS}\ninject: {{inMemory: true}}")), &[])]).await?;

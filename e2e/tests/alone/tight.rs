@@ -122,7 +122,8 @@ async fn alone_a_database_is_guarded_backed_up_and_restored() -> Outcome {
     on_a_tight_cluster(async |tight| {
         let Tight { ns, bucket, .. } = tight;
         let before = sql(ns, "shop", DIGEST).await?;
-        let flags = format!("--backup-secret {}/restic --skip-isolation-test --restart --yes", bucket.ns.name);
+        // The quota has no room for the pod that tries the database's image before a restart.
+        let flags = format!("--backup-secret {}/restic --skip-isolation-test --restart --accept-outage --yes", bucket.ns.name);
         let guarded = tight.guardian("guard", &flags).await?.ok()?;
         expect(guarded.stdout.contains(" restores: 30000 rows"), "no proof has found the rows")?;
         tight.has_no_problem().await?;

@@ -38,7 +38,7 @@ impl Tight<'_> {
 async fn alone_a_database_is_migrated_and_the_migration_is_undone() -> Outcome {
     on_a_tight_cluster(async |tight| {
         let before = sql(tight.ns, "shop", DIGEST).await?;
-        tight.guardian("guard", "--restart --yes").await?.ok()?;
+        tight.guardian("guard", "--restart --accept-outage --yes").await?.ok()?;
         tight.raise_quota(&tight.guardian("migrate", MIGRATION).await?).await?;
 
         tight.with_version("17", "migrate", MIGRATION).await?;
@@ -54,7 +54,7 @@ async fn alone_a_database_is_migrated_and_the_migration_is_undone() -> Outcome {
 #[tokio::test]
 async fn alone_a_database_is_replaced_by_an_earlier_moment() -> Outcome {
     on_a_tight_cluster(async |tight| {
-        tight.guardian("guard", "--restart --yes").await?.ok()?;
+        tight.guardian("guard", "--restart --accept-outage --yes").await?.ok()?;
         tight.guardian("backup base", "").await?.ok()?;
         sql(tight.ns, "shop", "insert into orders values (0, 'after the base backup')").await?;
         let before = sql(tight.ns, "shop", DIGEST).await?;

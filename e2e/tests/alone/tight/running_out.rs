@@ -95,7 +95,7 @@ impl Tight<'_> {
 #[tokio::test]
 async fn alone_a_database_outlasts_a_full_volume_and_a_full_node() -> Outcome {
     on_a_tight_cluster(async |tight| {
-        tight.guardian("guard", "--restart --yes").await?.ok()?;
+        tight.guardian("guard", "--restart --accept-outage --yes").await?.ok()?;
         // Without loop devices, the volume is a directory on the machine's own disk.
         if Path::new("/dev/loop-control").exists() {
             tight.survives_a_full_volume().await?;
