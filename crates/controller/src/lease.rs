@@ -23,13 +23,13 @@ use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 /// A Lease that has not been renewed for this long can be taken over.
-const DURATION: Duration = Duration::from_secs(15);
+const DURATION: Duration = Duration::from_secs(12);
 /// Interval of renewals: it leaves a slow API server 7 s for each.
 const RENEW: Duration = Duration::from_secs(3);
-/// A holder that could not renew for this long gives up, 5 s before a candidate can take over.
+/// A holder that could not renew for this long gives up, 2 s before a candidate can take over.
 const GIVE_UP: Duration = Duration::from_secs(10);
-/// Interval between attempts to acquire or renew it.
-const RETRY: Duration = Duration::from_secs(2);
+/// Interval between attempts to acquire or renew it. If the leader is lost together with a primary, twice this can add to the failover.
+const RETRY: Duration = Duration::from_secs(1);
 /// Upper limit for the duration of another holder's Lease. A longer one is an error.
 const MAX_DURATION: Duration = Duration::from_secs(60);
 
