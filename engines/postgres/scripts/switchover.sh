@@ -97,9 +97,16 @@ resume_writes() {
   point_others_at "$PRIMARY_SERVICE"
 }
 
+# becomes_true ATTEMPTS CONDITION prints an expression that tries the condition every 5 ms. Clients wait meanwhile, so it saves them new logins.
+becomes_true() {
+  printf %s "(with recursive tries(number, is_met) as (select 0, $2 union all
+    select number + 1, pg_sleep(0.005) is not null and $2 from tries where not is_met and number < $1) select bool_or(is_met) from tries)"
+}
+
+# Each wait is short, because its transaction can delay the replay.
 wait_for_last_write() {
   end=$(($(date +%s) + 20))
-  until [ "$(on_peer "$successor" "select pg_last_wal_replay_lsn() >= '$goal'")" = t ]; do
+  until [ "$(on_peer "$successor" "select $(becomes_true 100 "pg_last_wal_replay_lsn() >= '$goal'")")" = t ]; do
     [ "$(date +%s)" -lt $end ] || fail "$successor does not catch up, so this pod stays the primary"
     sleep 0.1
   done
@@ -130,7 +137,9 @@ switch_over() {
     trap - EXIT
   fi
   successor=$(cat /guardian/successor)
-  promote="select pg_promote(true, 18) from pg_stat_wal_receiver where status = 'streaming' and $follows_this_pod"
+  # pg_promote itself would look only every 0.1 s.
+  promote="select pg_promote(false) and $(becomes_true 3000 'not pg_is_in_recovery()')
+    from pg_stat_wal_receiver where status = 'streaming' and $follows_this_pod"
   [ "$(on_peer "$successor" "$promote")" = t ] || fail "$successor has not confirmed its promotion. This pod accepts no writes"
   touch /guardian/handed-over
   # pg_rewind 15 needs a checkpoint on the new timeline. The Service moves only when this script has ended, so it does not wait.
