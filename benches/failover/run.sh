@@ -10,6 +10,10 @@
 #   leader  like `power`, and the leading controller is on that node too
 #   planned the primary hands over, after an eviction or a request to Patroni. It runs only if INCIDENTS names it
 #   drain   its node loses power just after an eviction of the primary was requested. It runs only if INCIDENTS names it
+# These are trials for a short AFTER, which should cause no failover. Each runs only if INCIDENTS names it:
+#   stall   the network of its node is gone for STALL (3) seconds, five times
+#   busy    40 sessions compute in the primary for 40 s. Its container requests no CPU
+#   slow    the API server stands still for 8 s, four times
 # Each round has new databases, whose primaries are on node 1. Except in `leader`, no pod of the guardian is there.
 # A client on node 0 begins to write a new number every EVERY (0.2) seconds.
 # It waits for no earlier attempt, because the timeout of 2 s would then add up to 2 s to a pause.
@@ -20,6 +24,7 @@ set -euo pipefail; cd "$(dirname "$0")/../.."
 [ $# -gt 0 ] || set -- postgres patroni redis sentinel unguarded
 systems=() rounds=${ROUNDS:-5} incidents=${INCIDENTS:-killed power leader cut} guardian=${GUARDIAN:-guardian} work=$(mktemp -d) prefix=''
 finish() {
+  signal_api_server CONT || true
   e2e/cluster/node-thaw.sh 1 > /dev/null 2>&1 || e2e/cluster/node-start.sh 1 > /dev/null 2>&1 || true
   kubectl uncordon node-0 node-1 node-2 > /dev/null; [ -n "${KEEP:-}" ] || remove; rm -rf "$work"
 }
@@ -158,6 +163,16 @@ evict() {
     <<< "{\"apiVersion\": \"policy/v1\", \"kind\": \"Eviction\", \"metadata\": {\"name\": \"$pod\"}}" || true
 }
 drain() { each evict; power; }
+stall() { for _ in 1 2 3 4 5; do e2e/cluster/node-freeze.sh 1; sleep "${STALL:-3}"; e2e/cluster/node-thaw.sh 1 > /dev/null; sleep 6; done; }
+compute() {
+  local loop='do $$ begin loop end loop; end $$'
+  [ "$(set_of)" = postgres ] || { echo "$system has no trial with a busy primary" >&2; return 1; }
+  k exec far -- env PGPASSWORD=change-me PGOPTIONS='-c statement_timeout=40s' \
+    sh -c 'for _ in $(seq 40); do psql -h postgres-primary -U postgres -c "$0" & done; wait' "$loop" > /dev/null 2>&1
+}
+busy() { each compute; }
+signal_api_server() { e2e/cluster/node-exec.sh 0 sh -c "kill -$1 \$(pidof kube-apiserver)"; }
+slow() { for _ in 1 2 3 4; do signal_api_server STOP; sleep 8; signal_api_server CONT; sleep 4; done; }
 near() { client near node-1 1000000 "$(k get pod "$(set_of)-0" -o jsonpath='{.status.podIP}')"; within 60 writes near; }
 cut() {
   each near
@@ -166,6 +181,7 @@ cut() {
   sleep $((back > SECONDS ? back - SECONDS : 0)); e2e/cluster/node-thaw.sh 1
 }
 
+role_label() { if [ "$system" = patroni ]; then echo role=primary; else echo stateful-guardian.io/role=primary; fi; }
 # Appends the longest pause, the lost writes, the seconds with two servers that accept writes, and whether a person was needed.
 measure() {                                          # incident
   local log=$work/log-$system person=0
@@ -179,6 +195,9 @@ measure() {                                          # incident
     before && now - before > gap { gap = now - before; again = now }
     { before = now }
     END { printf "%.3f %.3f\n", again - gap, again > pause; printf "%.2f %d %.1f %d\n", gap, lost, (near > again ? near - again : 0), person }' - "$log" | tee -a "$work/$1-$system" | sed "s/^/$1 $system: /" >&2
+  case $1 in
+    stall | busy | slow) k get pods -l "$(role_label)" -o name | grep -vc -- '-0$' >> "$work/needless-$1-$system" || true; return;;
+  esac
   [ -e "benches/failover/$system.yaml" ] || [ "$1" = planned ] || phases | tee -a "$work/phases-$1-$system" | sed "s/^/$1 $system, phases: /" >&2
 }
 # Prints the seconds from the last write to the decision, to the first answers of `fence`, to the start of `failover`, to its end, and to the next write.
@@ -213,6 +232,9 @@ for incident in $incidents; do
       "$(awk '{ n += $4 } END { print n " of " NR }' "$file")"
   done
 done | tee -a "$work/table"
+for file in "$work"/needless-*; do
+  [ ! -e "$file" ] || awk -v trial="${file##*/needless-}" '{ n += $1 } END { print trial ": a failover in " n " of " NR " rounds" }' "$file"
+done
 [ -z "${CHART:-}" ] || awk -f benches/failover/chart.awk "$work/table" > "$CHART"
 printf '\n%-10s%-14s%20s%20s%20s%20s%20s\n' INCIDENT SYSTEM 'NOTICE AND WAIT' 'FENCE' 'STOP OR PROVE' 'PROMOTE' 'FIRST WRITE'
 for incident in $incidents; do

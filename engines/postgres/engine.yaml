@@ -6,6 +6,7 @@ notes: |
   If the database runs already, run `guardian check` and `guardian adopt --bootstrapped` before its pods restart.
 level: full
 sameDatabaseAs: postgres-basic
+failsOverAfter: 6s
 manifest:
   name: postgres-policy
   statefulSet: postgres

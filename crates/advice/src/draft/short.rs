@@ -47,6 +47,8 @@ struct Text<'a> {
     inject: Option<FlowMap<Value>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     without: Option<FlowSeq<Vec<&'a str>>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    hooks: Option<FlowMap<Value>>,
 }
 
 /// Whether the policy works with the StatefulSet as it is.
@@ -66,6 +68,7 @@ impl Short {
                 without.extend(["fence", "failover"]);
                 short.decisions.push(lacks);
             }
+            let after = engine.card.fails_over_after.as_ref().filter(|_| !without.contains(&"failover"));
             let text = Text {
                 api_version: API_VERSION,
                 kind: KIND,
@@ -77,6 +80,7 @@ impl Short {
                     .or(objects.lacks_shell().then_some(names::BUSYBOX_IMAGE))
                     .map(|image| FlowMap(json!({"shell": image}))),
                 without: (!without.is_empty()).then_some(FlowSeq(without)),
+                hooks: after.map(|after| FlowMap(json!({"failover": {"after": after}}))),
             };
             short.text = yaml::of(&text).map_err(|error| error.to_string())?;
             short.add_findings(objects)?;

@@ -44,6 +44,8 @@ pub struct Card {
     /// The parts of the policy that can lose acknowledged writes. `guardian new` leaves them out, too.
     #[serde(default)]
     pub can_lose_writes: Vec<String>,
+    /// The `after` that `guardian new` gives the hook `failover`. Policies that name none keep the longer one of the built-in policy.
+    pub fails_over_after: Option<String>,
     /// For a full policy: whether it works with a headless Service that has only ready pods. All basic policies do.
     #[serde(default)]
     pub finds_unready_pods: bool,
