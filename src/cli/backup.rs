@@ -7,6 +7,7 @@ mod transactions;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::time::Duration;
 use std::{env, fs};
 
 use guardian_backup::jobs::WEEKLY;
@@ -15,9 +16,9 @@ use guardian_ledger::backup_steps::{self, BACKUP, BASE, LOG};
 
 use crate::cli::flags::backup::{ClusterName, ProofFlags, RateLimit, StepFlags};
 use crate::cli::flags::target::Target;
-use crate::ops::backup::postgres::{direct, server, store};
+use crate::ops::backup::postgres::{server, store};
 use crate::ops::backup::step::Settings;
-use crate::ops::backup::{self, create, prove, restic};
+use crate::ops::backup::{self, create, direct, prove, restic};
 use crate::plumbing::connection::{Connection, runtime};
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::printable;
@@ -55,11 +56,14 @@ pub(super) enum Command {
     },
     /// Store PostgreSQL's write-ahead log now, for point-in-time recovery
     ///
-    /// Closes the primary's current segment, and stores all segments that the repository lacks. It also raises `wal_keep_size` in each pod to a
+    /// Stores the full segments that the repository lacks, and the open one as far as it is written. It also raises `wal_keep_size` in each pod to a
     /// fifth of its free disk. It fails if the present moment cannot be restored afterwards, as after a gap in the log.
     Log {
         #[command(flatten)]
         target: Target,
+        /// Store it once a minute for this long, or until a run fails
+        #[arg(long = "for", value_name = "DURATION", value_parser = super::flags::duration(24))]
+        period: Option<Duration>,
         #[command(flatten)]
         step: StepFlags,
     },
@@ -72,7 +76,7 @@ pub(super) enum Command {
         /// Only if the log has a gap, or this schedule has been due at least 12 hours after the last base backup
         #[arg(long, value_name = "SCHEDULE", value_parser = backup_steps::schedule)]
         if_due: Option<String>,
-        /// With --if-due: only if the last base backup is a week old, or the records in the log since then are larger than it
+        /// With --if-due: only if the last base backup is a week old, or the log since then is larger than it
         #[arg(long, env = WEEKLY, requires = "if_due")]
         weekly: bool,
         #[command(flatten)]
@@ -126,6 +130,13 @@ pub(super) enum Command {
         #[arg(last = true, required = true)]
         step: Vec<String>,
     },
+    /// Send what is written into a new named pipe to another process of the guardian at this address
+    #[command(hide = true)]
+    Send {
+        address: SocketAddr,
+        certificate: String,
+        pipe: PathBuf,
+    },
     /// Tell Kubernetes whether these folders have files
     #[command(hide = true)]
     FirstLook {
@@ -161,9 +172,13 @@ pub(super) fn run(command: &Command, connection: &Connection) -> Result<(), Fail
             let work = create::create(&set, &settings, cluster.as_deref(), pod.as_deref());
             unless_shut_down(&set, &settings, BACKUP, work).await
         }),
-        Command::Log { target, step } => target.open(connection, async |set| {
+        Command::Log { target, period, step } => target.open(connection, async |set| {
             let settings = step.settings();
-            unless_shut_down(&set, &settings, LOG, store::log(&set, &settings)).await
+            let run = async || {
+                let set = set.reread().await?;
+                unless_shut_down(&set, &settings, LOG, store::log(&set, &settings)).await
+            };
+            store::each_minute(period.unwrap_or_default(), run).await
         }),
         Command::Base { target, if_due, weekly, rate_limit, step } => target.open(connection, async |set| {
             let schedule = if_due.as_deref().map(|times| BaseSchedule { times, is_weekly: *weekly });
@@ -194,6 +209,7 @@ pub(super) fn run(command: &Command, connection: &Connection) -> Result<(), Fail
         Command::Install { path } => Ok(fs::copy(env::current_exe()?, path).map(drop)?),
         Command::Relay { directory } => restic::relay::run(directory),
         Command::Receive { address, certificate, step } => runtime()?.block_on(direct::receive(*address, certificate, step)),
+        Command::Send { address, certificate, pipe } => runtime()?.block_on(direct::send(*address, certificate, pipe)),
         Command::FirstLook { folders } => new_claims::answer_for(folders),
         Command::Unreachable { addresses } => runtime()?.block_on(isolation::check(addresses)),
     }

@@ -8,7 +8,7 @@
 //! | `definition` | how an administrator has set a repository up |
 //! | `risks` | what could keep a backup from bringing it back |
 //! | `step` | the time limit of a backup or proof, and the record of its result |
-//! | `create`, `attempt`, `dump`, `no_dump` | one backup, one attempt at it, the run of its task, and why that has failed |
+//! | `create`, `attempt`, `dump`, `output`, `no_dump` | one backup, one attempt at it, the run of its task, the way of its output, and why that has failed |
 //! | `source`, `soundness` | the check of a pod before a dump, and of a dump before a load |
 //! | `restore`, `load`, `input` | one restore, the load that it shares with a proof, and how that gets its standard input |
 //! | `damage` | which failures come from a damaged repository |
@@ -16,7 +16,7 @@
 //! | `prove`, `maintain` | one proof, and the check and retention that follow it |
 //! | `postgres` | point-in-time recovery for PostgreSQL |
 //! | `site` | the creation and deletion of a proof's copy |
-//! | `upload`, `pipe` | an exec with a large input, and the pipes between programs |
+//! | `upload`, `direct`, `pipe` | an exec with a large input, the connection by which data bypasses the API server, and the pipes between programs |
 //! | `task`, `restic` | the output of the policy's tasks, and the calls of restic |
 
 mod attempt;
@@ -24,11 +24,13 @@ pub(crate) mod beside;
 pub(crate) mod create;
 pub(crate) mod damage;
 pub(crate) mod definition;
+pub(crate) mod direct;
 mod dump;
 mod input;
 mod load;
 mod maintain;
 mod no_dump;
+mod output;
 mod pipe;
 pub(crate) mod postgres;
 pub(crate) mod prove;

@@ -44,7 +44,7 @@ pub use isolate::{TEST_CONTAINER, UNTESTED};
 use k8s_openapi::api::core::v1::Container;
 pub use own_claims::possible_claims;
 pub use purpose::Purpose;
-pub use replay::{FirstPod, REPLAY, REPLAY_CONTAINER, Replay, persistent_mounts};
+pub use replay::{FirstPod, REPLAY, REPLAY_CONTAINER, Replay, SCRATCH, persistent_mounts};
 pub use running::{Running, secrets};
 pub use source::{ClusterInfo, Manifest, Source, claims};
 

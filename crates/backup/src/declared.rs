@@ -217,7 +217,7 @@ pub fn last_job_of(cron_job: &CronJob) -> Option<Job> {
     let name = cron_job.metadata.name.as_ref().filter(|name| name.ends_with(".log"))?;
     let mut spec = cron_job.spec.as_ref()?.job_template.spec.clone()?;
     let arguments = spec.template.spec.as_mut()?.containers.first_mut()?.args.as_mut()?;
-    arguments.retain(|word| !word.starts_with("--expect-") && !word.starts_with("--timeout="));
+    arguments.retain(|word| !["--expect-", "--timeout=", "--for="].iter().any(|flag| word.starts_with(flag)));
     "release-log".clone_into(arguments.get_mut(1)?);
     spec.backoff_limit = Some(3);
     spec.ttl_seconds_after_finished = Some(600);

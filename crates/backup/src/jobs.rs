@@ -9,7 +9,7 @@ use guardian_policy::Resource;
 use k8s_openapi::api::batch::v1::{CronJob, CronJobSpec, Job, JobSpec, JobTemplateSpec};
 use k8s_openapi::api::core::v1::{
     Capabilities, Container, EmptyDirVolumeSource, EnvFromSource, EnvVar, PodSpec, PodTemplateSpec, ResourceRequirements,
-    SeccompProfile, SecretEnvSource, SecretVolumeSource, SecurityContext, Volume, VolumeMount,
+    SeccompProfile, SecretEnvSource, SecretVolumeSource, SecurityContext, Toleration, Volume, VolumeMount,
 };
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
@@ -27,7 +27,7 @@ pub const RESTIC: &str = "restic";
 /// The switch with which `backup base --if-due` makes weekly base backups.
 pub const WEEKLY: &str = "GUARDIAN_WEEKLY_BASE_BACKUPS";
 /// The default image with restic.
-pub const RESTIC_IMAGE: &str = "restic/restic:0.18.1";
+pub const RESTIC_IMAGE: &str = "restic/restic:0.19.1";
 /// The bytes that a pod requests for restic's cache by default.
 pub(super) const STORAGE: u64 = 1 << 30;
 /// Where the container with restic finds the keys of the Secret as files, such as a certificate authority.
@@ -188,17 +188,20 @@ impl Worker {
         JobSpec { backoff_limit: Some(retries), template, ..JobSpec::default() }
     }
 
-    /// The `metadata` of the pod. Archiving the WAL takes seconds and is repeated soon, so it is not protected from an eviction. GKE
-    /// Autopilot would start a node for each such pod.
+    /// The `metadata` of the pod. The Job that archives the WAL is replaced within a minute, so it is not protected from an eviction.
+    /// It would keep its node from ever being removed.
     #[must_use]
     pub fn pod_metadata(&self) -> ObjectMeta {
-        let archives_wal = matches!(self.arguments.as_slice(), [command, verb, ..] if command == "backup" && verb == "log");
-        let annotations = (!archives_wal).then(|| entries(NO_CONSOLIDATION));
+        let annotations = (!self.archives_wal()).then(|| entries(NO_CONSOLIDATION));
         let mut metadata = ObjectMeta { labels: Some(self.labels()), annotations, ..ObjectMeta::default() };
         if let Some(placement) = self.placement() {
             placement.label(&mut metadata);
         }
         metadata
+    }
+
+    fn archives_wal(&self) -> bool {
+        matches!(self.arguments.as_slice(), [command, verb, ..] if command == "backup" && verb == "log")
     }
 
     /// The labels of the pod. All Jobs with the same Secret have the same ones, because they connect to the same repository.
@@ -242,6 +245,9 @@ impl Worker {
         };
         if let Some(placement) = self.placement() {
             placement.place(&mut pod, &self.labels());
+        }
+        if self.archives_wal() {
+            leave_lost_node(&mut pod);
         }
         pod
     }
@@ -288,6 +294,21 @@ impl Worker {
             ..PodSpec::default()
         }
     }
+}
+
+/// Has Kubernetes remove a pod from a lost node at once. With a grace period, it would stay until the node is back. Its Job would not
+/// end until then, and the CronJob would start no other one. The kubelet still gives a process 2 s, in which restic removes its lock.
+fn leave_lost_node(pod: &mut PodSpec) {
+    let briefly = |taint: &str| Toleration {
+        key: Some(format!("node.kubernetes.io/{taint}")),
+        operator: Some("Exists".to_owned()),
+        effect: Some("NoExecute".to_owned()),
+        toleration_seconds: Some(0),
+        value: None,
+    };
+    // For each taint, the first toleration that matches counts.
+    pod.tolerations.get_or_insert_default().splice(..0, ["unreachable", "not-ready"].map(briefly));
+    pod.termination_grace_period_seconds = Some(0);
 }
 
 fn mount(volume: &Volume, path: &str) -> VolumeMount {
@@ -338,6 +359,7 @@ mod tests {
         }
         let archiving = Worker { arguments: vec!["backup".to_owned(), "log".to_owned()], ..worker(None) };
         assert_eq!(archiving.pod_metadata().annotations, None);
+        assert_eq!([archiving, worker(None)].map(|worker| worker.pod().termination_grace_period_seconds), [Some(0), None]);
         assert_ne!(worker(restic("bucket", 0)).labels(), worker(restic("other", 0)).labels());
     }
 

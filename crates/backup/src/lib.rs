@@ -16,6 +16,7 @@
 //! | `empty_database`, `risks` | what an empty database is restored from, and what could keep a backup from bringing it back |
 //! | `rescheduling` | the flags with which the backups of a renamed StatefulSet go on |
 //! | `dump_source`, `stall` | whether a pod may make a dump, and when a dump blocks the application |
+//! | `direct` | whether a pod has room for the program by which its data bypasses the API server |
 //! | `copy`, `network` | the copies of a StatefulSet for drills, proofs and restores, and the NetworkPolicies of the guardian's pods |
 //! | `exchange` | migrations and restores that replace the data of a running database |
 
@@ -25,6 +26,7 @@ pub mod copy;
 pub mod damage;
 pub mod declared;
 pub mod definition;
+pub mod direct;
 pub mod dump_source;
 pub mod empty_database;
 pub mod exchange;

@@ -171,7 +171,7 @@ impl Rights {
         // A Role can allow its own namespace to be read, so no ClusterRole is needed.
         self.allow(namespace, "get", "namespaces", &[namespace]);
         self.allow(namespace, "get", "statefulsets.apps", &[set]);
-        self.allow(namespace, "list", "pods", &[]);
+        self.allow(namespace, "get list", "pods", &[]);
         self.allow(namespace, "list", "persistentvolumeclaims", &[]);
         self.allow(namespace, "get list", "configmaps", &[]);
         // It cannot be limited to some pods, because only a user with this permission in the whole namespace may write a ledger.

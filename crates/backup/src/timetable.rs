@@ -14,6 +14,10 @@ use crate::rights::Original;
 pub const USUAL_HOURS: [u8; 2] = [3, 5];
 /// When a run looks whether a base backup is due, as after a gap in the log.
 const LOOK_FOR_BASE: &str = "*/10 * * * *";
+/// How long one Job stores the log once a minute. Each new Job has to download restic's lists of snapshots and of data first.
+const LOG_JOB: Duration = Duration::from_mins(15);
+/// The log is expected no more often than every so many minutes, because a prune or a check of the repository makes its runs wait.
+const LOG_EXPECTED: u64 = 4;
 /// How often a failed backup is tried again, as when the bucket was away.
 const RETRIES: i32 = 3;
 
@@ -56,9 +60,8 @@ pub struct Archiving {
 }
 
 impl Default for Archiving {
-    /// A run has the fifth minute to start and to end.
     fn default() -> Self {
-        Self { interval: 4, timeout: Duration::from_mins(15), has_daily_bases: false }
+        Self { interval: 1, timeout: Duration::from_mins(15), has_daily_bases: false }
     }
 }
 
@@ -140,6 +143,8 @@ pub struct Entry {
     pub work: Work,
     /// When it runs.
     pub cron: String,
+    /// When the controller expects a success of it.
+    pub expected: String,
     /// The arguments of `guardian`.
     pub arguments: Vec<String>,
     /// Variables that turn something on.
@@ -174,15 +179,20 @@ impl Timetable<'_> {
     }
 
     /// A run of the log that hangs, or whose pod never starts, would keep the next ones from starting, so it has a shorter timeout.
+    /// When a Job ends that has stayed for several runs, Kubernetes starts the next one at once, because that is overdue.
     fn archive(&self, dumps_at: &str) -> [Entry; 2] {
         let Archiving { interval, timeout, has_daily_bases } = self.archiving;
-        let cron = format!("*/{interval} * * * *");
-        let expected = format!("--expect-log={}", self.zoned(&cron));
-        let log = self.entry(Work::Log, &cron, "log", [expected.clone(), format!("--timeout={}s", timeout.as_secs())]);
+        let every = |minutes: u64| format!("*/{minutes} * * * *");
+        let expected_cron = every(interval.max(LOG_EXPECTED));
+        let expected = format!("--expect-log={}", self.zoned(&expected_cron));
+        let stay = (interval == 1).then_some(LOG_JOB);
+        let of_log = [expected.clone(), format!("--timeout={}s", timeout.as_secs())].into_iter();
+        let log =
+            self.entry(Work::Log, &every(interval), "log", of_log.chain(stay.map(|stay| format!("--for={}s", stay.as_secs()))));
         let of_base = [expected].into_iter().chain(self.bounds()).chain([format!("--if-due={}", self.zoned(dumps_at))]);
         let base = self.entry(Work::Base, LOOK_FOR_BASE, "base", of_base.chain(flag("rate-limit", self.rate_limit)));
         [
-            Entry { deadline: timeout + Duration::from_mins(1), ..log },
+            Entry { expected: expected_cron, deadline: stay.unwrap_or_default() + timeout + Duration::from_mins(1), ..log },
             Entry { switches: if has_daily_bases { &[] } else { &[WEEKLY] }, ..base },
         ]
     }
@@ -190,7 +200,14 @@ impl Timetable<'_> {
     fn entry(&self, work: Work, cron: &str, verb: &str, flags: impl IntoIterator<Item = String>) -> Entry {
         let command = ["backup".to_owned(), verb.to_owned()].into_iter();
         let arguments = command.chain(self.original.arguments()).chain(flags).collect();
-        Entry { work, cron: cron.to_owned(), arguments, switches: &[], deadline: self.timeout.saturating_mul(2) }
+        Entry {
+            work,
+            cron: cron.to_owned(),
+            expected: cron.to_owned(),
+            arguments,
+            switches: &[],
+            deadline: self.timeout.saturating_mul(2),
+        }
     }
 
     fn bounds(&self) -> Vec<String> {
@@ -206,7 +223,7 @@ impl Timetable<'_> {
 /// Tells the controller when these CronJobs are due.
 #[must_use]
 pub fn announcement(entries: &[Entry], time_zone: &str) -> Announcement {
-    let schedule = |entry: &Entry| Some((entry.work.step()?.to_owned(), format!("{} {time_zone}", entry.cron)));
+    let schedule = |entry: &Entry| Some((entry.work.step()?.to_owned(), format!("{} {time_zone}", entry.expected)));
     Announcement {
         schedules: entries.iter().filter_map(schedule).collect(),
         generation: backup_steps::generation(),

@@ -384,17 +384,18 @@ deletes_only_its_own_wal_for_a_recovery() {
   stop_small used
 }
 
-archives_under_the_brake_as_far_as_segments_fit() {
-  local marks='' tail
+archives_under_the_brake_without_beginning_a_segment() {
+  local marks=''
   with_reserve archived
   hold_wal archived
   fill_until_braked archived
   fails_with 'no room for the three segments' archive archived copy_base
-  # No run has stored its segment, so the last ones offer the same again.
   for _ in 1 2 3 4; do marks+=$(archive archived mark | grep '^tail ')$'\n'; done
-  [ "$(uniq <<< "$marks" | grep -c tail)" = 2 ] || die "two segments should have been closed: $marks"
-  read -r _ tail _ < <(grep tail <<< "$marks" | tail -n 1)
-  fails_with 'no room for the next segment' archive archived mark "GUARDIAN_TAILS=$tail"
+  prints '^4$' eval 'sort -u <<< "$marks" | grep -c tail'
+  prints '^1$' eval 'cut -d : -f 1 <<< "$marks" | uniq | grep -c tail'
+  archive archived close_segment > /dev/null
+  archive archived close_segment > /dev/null
+  fails_with 'no room for the next segment' archive archived close_segment
   is_read_only archived
 
   # No check has ended the brake yet.

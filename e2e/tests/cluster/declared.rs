@@ -12,7 +12,7 @@ use guardian_e2e::page::{files, read, root};
 use guardian_e2e::{Done, Failure, Kubectl, Namespace, Outcome, eventually, namespace, shell_within};
 
 use crate::backups::bucket::{Bucket, with_bucket};
-use crate::backups::jobs::{WITHIN, patiently};
+use crate::backups::jobs::{WITHIN, patiently, start_once};
 
 /// The namespaces that stand for `shop` and `backups` of the manual.
 pub(crate) struct Site<'a> {
@@ -70,11 +70,11 @@ impl Site<'_> {
 
     /// Runs one of the scheduler's CronJobs now, and waits for its success.
     pub(crate) async fn run(&self, set: &str, work: &str) -> Outcome {
-        let cron_job = format!("cronjob/shop.{set}.{work}");
-        self.shell(&format!("kubectl -n backups wait --for=create {cron_job} --timeout=5m")).await?.ok()?;
-        let created =
-            self.shell(&format!("kubectl -n backups create job {work}-$RANDOM --from={cron_job} -o name")).await?.ok()?;
-        self.until_complete(created.stdout.trim().trim_start_matches("job.batch/")).await
+        let cron_job = format!("{}.{set}.{work}", self.ns.name);
+        self.shell(&format!("kubectl -n backups wait --for=create cronjob/shop.{set}.{work} --timeout=5m")).await?.ok()?;
+        let job = format!("{work}-{}", fastrand::u32(..));
+        start_once(&self.bucket.ns.kubectl, &job, &cron_job).await?;
+        self.until_complete(&job).await
     }
 
     /// Waits for a Job that the scheduler starts itself, such as `postgres.first-backup`.

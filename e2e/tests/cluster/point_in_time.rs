@@ -179,7 +179,10 @@ async fn archive(bucket: &Bucket<'_>, jobs: &Jobs<'_>) -> Outcome<[String; 3]> {
 
     assert!(!types(&shown.status).await?.contains("NOT CHECKED"));
     let restored = types(&shown.restore_beside.replace("48213", accident)).await?;
-    assert!(restored.contains("go directly") && !restored.contains("API server"), "{restored}");
+    assert!(
+        !restored.contains("direct connection") && !restored.contains("API server"),
+        "little data needs no other way: {restored}"
+    );
     types(&shown.copy_table).await?;
     types(&shown.merge_rows).await?;
     assert_eq!(sql(ns, FIRST, DIGEST).await?, digest);

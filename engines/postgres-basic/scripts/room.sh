@@ -9,7 +9,6 @@
 #   full            says that this standby would be read-only as a primary
 #   standby-N       says when this many standbys without a slot were last connected
 #   owners-keep     has the owner's wal_keep_size
-#   last-mark       has the point up to which point-in-time recovery has last closed the log
 . ../../shared/disk.sh
 
 # measure_room FOLDER fails if this data directory has no database. It sets:

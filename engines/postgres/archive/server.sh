@@ -25,16 +25,24 @@ NOW="to_char(clock_timestamp() at time zone 'UTC', 'YYYY-MM-DD\"T\"HH24:MI:SS.US
 
 # The query that copies a file, as an argument of format(). Each row has the path, the size, and the length and data of one piece.
 # A small file is read in one call, because the log cannot repair it if it is rewritten meanwhile. A large one is measured just before
-# it is read. The last piece may be empty, so a file that is renamed while it is read is always noticed. The fourth argument says
-# which of its `bytes` are sent, and the guardian fills up a short piece with zeros.
+# it is read. The last piece may be empty, so a file that is renamed while it is read is always noticed. The guardian fills up a
+# short piece with zeros.
 # shellcheck disable=SC2016 # These are the placeholders of format().
-COPY='copy (with head as materialized (select pg_read_binary_file(%2$L, 0, 1048576, %3$L) as data),
+COPY='copy (with head as materialized (select pg_read_binary_file(%1$L, 0, 1048576, true) as data),
   file as materialized (select data, case when length(data) < 1048576 then length(data)
-    else greatest((pg_stat_file(%2$L, %3$L)).size, 1048576) end as size from head where data is not null)
-  select %1$L, size::text, length::text, %4$s
+    else greatest((pg_stat_file(%1$L, true)).size, 1048576) end as size from head where data is not null)
+  select %1$L, size::text, length::text, bytes
   from (select size, least(1048576, size - at) as length,
-      case when at = 0 then data else pg_read_binary_file(%2$L, at, least(1048576, size - at), %3$L) end as bytes
+      case when at = 0 then data else pg_read_binary_file(%1$L, at, least(1048576, size - at), true) end as bytes
     from file, generate_series(0, size, 1048576) at) pieces) to stdout (format binary)'
+
+# The same for a segment, with its name, its size, and the number of bytes that are read. Zeros at the end of a piece are not sent.
+# Version 13 has no rtrim() for bytes.
+# shellcheck disable=SC2016 # These are the placeholders of format().
+COPY_SEGMENT='copy (select %1$L, %2$L, least(1048576, %2$s - at)::text,
+    substr(btrim($$\x01$$::bytea || bytes, $$\x00$$::bytea), 2)
+  from generate_series(0, %2$s, 1048576) at,
+    pg_read_binary_file($$pg_wal/$$ || %1$L, at, least(1048576, greatest(%3$s - at, 0))) bytes) to stdout (format binary)'
 
 # Prints a line for each reason why the log that the server writes now could not be replayed.
 obstacles() {
@@ -104,46 +112,38 @@ may_close_segments() {
     measure_room "$data_directory" && segments_fit "$1"
 }
 
-# Commits two transactions, and closes the segment. Its last line has the position.
+# Ends a segment that has a record which no replay can pass.
 close_segment() {
-  session -v now="$NOW" <<'SQL'
+  may_close_segments 1 || fail "The volume is full, and has no room for the next segment of the log. Enlarge the volume."
+  session -c 'select from pg_switch_wal()'
+}
+
+# A mark takes about 200 bytes of the log, and must not be what makes the server begin a segment that does not fit.
+has_room_for_mark() {
+  if ! measure_room "${data_directory:-.}" || segments_fit 1; then return 0; fi
+  [ $(($(sql "select pg_current_wal_insert_lsn() - '0/0'") % segment_bytes)) -lt $((segment_bytes - 65536)) ]
+}
+
+# Commits two transactions, and prints a position after them up to which the log is on the disk. It adds a digest of the bytes before
+# that position, and of those before each earlier one in GUARDIAN_TAILS, which has words of the form FILE:END. They show whether this
+# server has written the stored log. A promotion copies the open segment, so the files of all timelines with that number are read.
+mark() {
+  found=$(obstacles)
+  if [ -n "$found" ]; then echo "$found"; return; fi
+  has_room_for_mark || fail "The volume is full, and has no room for the next segment of the log. Enlarge the volume."
+  disk_space "$(sql 'show data_directory')" used 3 || true
+  session -v now="$NOW" -v tails="$GUARDIAN_TAILS" <<'SQL'
 select 'before ' || pg_current_xact_id();
 select 'time ' || :now;
 select from pg_sleep(0.002);
 select 'after ' || pg_current_xact_id();
--- If the switch has filled its segment, the position is behind the header of the next one, which is not closed.
-select to_hex(ending >> 32) || '/' || to_hex(ending % 4294967296) as position
-  from pg_switch_wal() switched, cast(switched - '0/0' as bigint) bytes,
-    (select setting::bigint as size from pg_settings where name = 'wal_segment_size') segment,
-    cast(bytes - case when bytes % size <= 40 then bytes % size else 0 end as bigint) ending \gset
-select 'closed ' || pg_walfile_name(:'position') || ' ' || :'position';
-SQL
-}
-
-# If no further segment fits, a run can still store the one that an earlier run has closed and failed to store.
-find_unstored_mark() {
-  closed=$(cat "$reserve/last-mark" 2> /dev/null) || return 1
-  segment=${closed##*closed }
-  segment=${segment% *}
-  case $GUARDIAN_TAILS in *"$segment"*) return 1;; esac
-  [ -e "$data_directory/pg_wal/$segment" ] && [ "$(sql "select pg_walfile_name('${closed##* }')")" = "$segment" ]
-}
-
-# Prints up to where the log can be stored. It adds a digest of the bytes before that position, and of those before each earlier one in
-# GUARDIAN_TAILS, which has words of the form FILE:END. They show whether this server has written the stored log.
-mark() {
-  found=$(obstacles)
-  if [ -n "$found" ]; then echo "$found"; return; fi
-  if may_close_segments 1; then
-    rm -f "$reserve/last-mark"
-    closed=$(close_segment)
-    { echo "$closed" | tee "$reserve/last-mark"; } > /dev/null 2>&1 || true
-  else
-    find_unstored_mark || fail "The volume is full, and has no room for the next segment of the log. Enlarge the volume."
-  fi
-  printf %s "${closed%closed *}"
-  disk_space "$(sql 'show data_directory')" used 3 || true
-  session -v position="${closed##* }" -v tails="$GUARDIAN_TAILS" <<'SQL'
+-- A transaction without changes does not wait for its commit record. That of a third one makes the WAL writer flush this position.
+select pg_current_xact_id() as third, pg_current_wal_insert_lsn() as position \gset
+with recursive waiting(has_ended) as (
+  select false
+  union all
+  select pg_sleep(0.005) is not null and pg_current_wal_flush_lsn() >= :'position' from waiting where not has_ended
+) select from waiting where has_ended;
 select left(pg_walfile_name(:'position'), 8) as timeline \gset
 select 'position ' || (:'position'::pg_lsn - '0/0');
 select 'timeline ' || ('x' || :'timeline')::bit(32)::int;
@@ -154,20 +154,22 @@ select 'prepared ' || current_setting('max_prepared_transactions');
 select 'file ' || name from pg_ls_dir('pg_wal') name;
 select :'timeline' || upper(lpad(to_hex(last >> 32), 8, '0') || lpad(to_hex(last % 4294967296 / size), 8, '0')) || ':' || last % size + 1 as own
   from (select (:'position'::pg_lsn - '0/0')::bigint - 1 as last, setting::bigint as size from pg_settings where name = 'wal_segment_size') mark \gset
-select 'tail ' || tail || ' ' || left(encode(sha256(data), 'hex'), 16)
-  from unnest(string_to_array(:'tails', ' ') || :'own'::text) tail, cast(split_part(tail, ':', 2) as bigint) ending,
-    pg_read_binary_file('pg_wal/' || split_part(tail, ':', 1), greatest(ending - 8192, 0), least(ending, 8192), true) data
+with places as materialized (
+  select name, split_part(tail, ':', 2)::bigint as ending
+  from unnest(string_to_array(:'tails', ' ') || :'own'::text) tail join pg_ls_dir('pg_wal') name on substr(name, 9) = substr(tail, 9, 16)
+) select 'tail ' || name || ':' || ending || ' ' || left(encode(sha256(data), 'hex'), 16)
+  from places, pg_read_binary_file('pg_wal/' || name, greatest(ending - 8192, 0), least(ending, 8192), true) data
   where data is not null;
 SQL
 }
 
-# Copies the segments in GUARDIAN_RANGES, which are pairs of names. It fails in a standby, whose files pg_rewind may have replaced.
-# Each run closes a segment, so most of a quiet server's log is zeros, which are not sent. Version 13 has no rtrim() for bytes.
+# Copies the segments in GUARDIAN_RANGES, which are pairs of names, and of the last one only the first GUARDIAN_END bytes. What follows
+# those may be from an earlier use of the file. It fails in a standby, whose files pg_rewind may have replaced.
 copy_log() {
-  session -v copy="$COPY" -v ranges="$GUARDIAN_RANGES" <<'SQL'
+  session -v copy="$COPY_SEGMENT" -v ranges="$GUARDIAN_RANGES" -v ending="$GUARDIAN_END" <<'SQL'
 select pg_current_wal_lsn() \gset
-select format(:'copy', name, 'pg_wal/' || name, false, $$case when bytes = (select decode(repeat('00', 1048576), 'hex')) then ''
-    else substr(btrim(decode('01', 'hex') || bytes, decode('00', 'hex')), 2) end$$)
+select setting as size from pg_settings where name = 'wal_segment_size' \gset
+select format(:'copy', name, :size, case when name = right(:'ranges', 24) then :ending else :size end)
   from unnest(string_to_array(:'ranges', ' ')) with ordinality ranges(range, place), pg_ls_dir('pg_wal') name
   where length(name) = 24 and name collate "C" between left(range, 24) and right(range, 24)
   order by place, name collate "C" \gexec
@@ -196,7 +198,7 @@ with recursive entries(path, size) as (
       and name !~ '^(pgsql_tmp|pg_internal\.init|\.s\.PGSQL\.)'
       and child !~ '^(postmaster\.(pid|opts)|backup_(label|manifest)|tablespace_map|(standby|recovery)\.signal|lost\+found|guardian-restored)$'
 )
-select case when size > 0 then format(:'copy', path, path, true, 'bytes')
+select case when size > 0 then format(:'copy', path)
     else format($$copy (select %L, %L, '0', ''::bytea) to stdout (format binary)$$, path, size) end
   from entries where path <> '' order by path collate "C" \gexec
 select lsn - '0/0' as last, ('x' || left(pg_walfile_name(lsn), 8))::bit(32)::int as timeline, labelfile as label from :stop \gset
@@ -230,6 +232,7 @@ case $GUARDIAN_STEP in
   describe) describe;;
   keep) keep;;
   mark) mark;;
+  close_segment) close_segment;;
   copy_log) copy_log;;
   copy_base) copy_base;;
   catalogue) catalogue;;

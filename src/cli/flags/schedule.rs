@@ -37,7 +37,7 @@ pub(in crate::cli) struct ScheduleFlags {
     /// When the latest one is proven (default: two hours after the default time of backups)
     #[arg(long, value_name = "CRON")]
     prove_at: Option<String>,
-    /// With --point-in-time: how often the write-ahead log is stored (default: 4m, so that at most five minutes of writes are lost)
+    /// With --point-in-time: how often the write-ahead log is stored (default: 1m)
     #[arg(long, value_name = "DURATION", value_parser = minutes, requires = "point_in_time")]
     log_interval: Option<u64>,
     /// With --point-in-time: how long one such run may take (default: 15m). Raise it if the log that a server keeps needs longer to be stored

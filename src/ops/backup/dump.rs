@@ -1,24 +1,19 @@
-//! One run of the task `dump`, whose output is passed on as it arrives.
+//! One run of the task `dump`, or of a step that copies files.
 
-use std::future::poll_fn;
-use std::num::NonZeroU64;
-use std::pin::pin;
-use std::task::Poll;
 use std::time::Duration;
 
 use guardian_backup::stall::{self, MAY_BLOCK_VARIABLE};
 use guardian_cluster::mutex::Mutex;
-use guardian_cluster::runner::Order;
-use guardian_hook::protocol::{Outcome, RunResult};
+use guardian_hook::protocol::RunResult;
 use guardian_ledger::State;
 use guardian_ledger::exclusion::Operation;
 use guardian_ledger::loading::REPLACE_VARIABLE;
 use guardian_lifecycle::command::{Command, DECLINED, Refused};
 use tokio::io::{self, AsyncWrite, AsyncWriteExt as _};
-use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::no_dump::NoDump;
+use super::output::{outlet_for, prepare, stream};
 use super::step::unless_stopped;
 use super::task::Transcript;
 use crate::plumbing::failure::Failure;
@@ -43,6 +38,11 @@ pub(super) async fn run(
 ) -> Result<Vec<String>, NoDump> {
     let set = &runner.set;
     let operation = if command.hook.env.contains_key(REPLACE_VARIABLE) { Operation::BackupBeforeLoad } else { Operation::Backup };
+    // A run has to begin soon after its claim, so the connection comes first. If no run can be planned yet, the claim says why.
+    let outlet = match runner.unrecorded(ordinal, command).await {
+        Ok(planned) => stop.run_until_cancelled(outlet_for(runner, &planned)).await.flatten(),
+        Err(_) => None,
+    };
     let may_dump = |state: &mut State| set.admit(state, operation);
     let claim = wait::until("the dump", BUSY, async || {
         let view = unless_stopped(stop, set.observe()).await?;
@@ -54,13 +54,13 @@ pub(super) async fn run(
     let of_this_pod =
         |error: Failure| if error.cause::<Refused>().is_some() { NoDump::Failed(error) } else { NoDump::Final(error) };
     let (view, mut order) = claim.await.map_err(of_this_pod)?;
-    (order.request.ends_with_client, order.request.receipts) = (true, true);
+    let outlet = prepare(runner, &mut order, outlet);
 
     let patience = stall::patience(&runner.policy, &command.hook);
     let transcript = Mutex::new(Transcript::default());
-    let streamed = stop.run_until_cancelled(stream(runner, &order, &transcript, sink, patience)).await;
+    let streamed = stop.run_until_cancelled(stream(runner, &order, outlet, &transcript, sink, patience)).await;
     let outcome = match &streamed {
-        Some(Ok((ended, _))) => ended.clone().ok(),
+        Some(Ok((Ok(outcome), _))) => Some(outcome.clone()),
         _ => runner.abandoned(&order).await,
     };
     if let Some(outcome) = &outcome
@@ -95,16 +95,19 @@ pub(super) async fn run(
 }
 
 /// Runs a command that is not recorded, and writes its output to `sink`. Returns `false` if `stop` or a failure of `sink` has ended it.
+/// `prints_all_data` says whether the size of the pod's data is that of the output.
 pub(super) async fn unrecorded(
     runner: &Runner,
     ordinal: u32,
     command: &Command,
+    prints_all_data: bool,
     sink: &mut (impl AsyncWrite + Unpin),
     stop: &CancellationToken,
 ) -> Result<bool, Failure> {
     let (mut order, transcript) = (runner.unrecorded(ordinal, command).await?, Mutex::new(Transcript::default()));
-    (order.request.ends_with_client, order.request.receipts) = (true, true);
-    let Some(Ok((ended, _))) = stop.run_until_cancelled(stream(runner, &order, &transcript, sink, BUSY)).await else {
+    let outlet = if prints_all_data { stop.run_until_cancelled(outlet_for(runner, &order)).await.flatten() } else { None };
+    let outlet = prepare(runner, &mut order, outlet);
+    let Some(Ok((ended, _))) = stop.run_until_cancelled(stream(runner, &order, outlet, &transcript, sink, BUSY)).await else {
         return Ok(false);
     };
     let mut transcript = std::mem::take(&mut *transcript.lock());
@@ -113,85 +116,4 @@ pub(super) async fn unrecorded(
         return Err(format!("a part of the output in {} has not arrived", order.pod).into());
     }
     Ok(sink.write_all(&transcript.output).await.is_ok())
-}
-
-/// Writes the standard output of a run to `sink`. Returns how the run has ended and the number of bytes. It fails if `sink` does,
-/// or if that takes nothing within `patience`.
-///
-/// The runner gets no receipts while `sink` is blocked, so a slow bucket or the rate limit slows the dump down, and memory stays constant.
-async fn stream(
-    runner: &Runner,
-    order: &Order,
-    transcript: &Mutex<Transcript>,
-    sink: &mut (impl AsyncWrite + Unpin),
-    patience: Duration,
-) -> io::Result<(Result<Outcome, String>, usize)> {
-    let (mut run, mut piece, mut bytes) = (pin!(runner.wait(order, transcript)), Vec::new(), 0);
-    loop {
-        let ended = poll_fn(|context| match run.as_mut().poll(context) {
-            Poll::Pending if transcript.lock().output.is_empty() => Poll::Pending,
-            Poll::Pending => Poll::Ready(None),
-            Poll::Ready(ended) => Poll::Ready(Some(ended)),
-        });
-        let ended = ended.await;
-        piece.clear();
-        std::mem::swap(&mut piece, &mut transcript.lock().output);
-        tokio::join!(write_steadily(sink, &piece, patience), pace(piece.len(), runner.rate_limit)).0?;
-        bytes += piece.len();
-        if let Some(ended) = ended {
-            return Ok((ended, bytes));
-        }
-    }
-}
-
-/// Writes in small parts, so that a slow repository does not count as one that hangs.
-async fn write_steadily(sink: &mut (impl AsyncWrite + Unpin), bytes: &[u8], patience: Duration) -> io::Result<()> {
-    for part in bytes.chunks(256 << 10) {
-        timeout(patience, sink.write_all(part)).await??;
-    }
-    Ok(())
-}
-
-/// Takes the time that the rate limit allows for so many bytes. Time that a slow bucket has cost is not made up for later.
-async fn pace(bytes: usize, rate_limit: Option<NonZeroU64>) {
-    if let Some(rate) = rate_limit {
-        sleep(Duration::from_micros((bytes as u64).saturating_mul(1_000_000) / rate)).await;
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use tokio::time::Instant;
-
-    use super::*;
-
-    #[tokio::test(start_paused = true)]
-    async fn a_slow_receiver_gets_everything_and_one_that_hangs_ends_the_dump() {
-        for (pause, expected) in [(50, None), (70, Some(io::ErrorKind::TimedOut))] {
-            let (mut sink, mut receiver) = io::duplex(256 << 10);
-            let receive = async {
-                loop {
-                    sleep(Duration::from_secs(pause)).await;
-                    io::AsyncReadExt::read_exact(&mut receiver, &mut vec![0; 256 << 10]).await.unwrap();
-                }
-            };
-            let dump = vec![0; 4 << 20];
-            let written = tokio::select! {
-                written = write_steadily(&mut sink, &dump, Duration::from_mins(1)) => written,
-                never = receive => never,
-            };
-            assert_eq!(written.err().map(|error| error.kind()), expected);
-        }
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn pieces_take_the_time_of_their_bytes_at_the_rate_limit_and_none_without_one() {
-        for (limit, seconds) in [(NonZeroU64::new(2_000_000), 5), (None, 0)] {
-            let began = Instant::now();
-            for bytes in [4_000_000, 0, 6_000_000] {
-                pace(bytes, limit).await;
-            }
-            assert_eq!(began.elapsed().as_secs(), seconds);
-        }
-    }
 }

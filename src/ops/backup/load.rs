@@ -136,7 +136,7 @@ impl<'a> Loader<'a> {
         download: Download<'_>,
     ) -> (Result<(), Failure>, Option<Outcome>, bool) {
         say!("Loading {backup} into {}/{}.", order.namespace, order.pod);
-        let pipe = match input::open(self.runner, &mut order).await {
+        let pipe = match input::open(self.runner, &mut order, backup.data.bytes).await {
             Ok(pipe) => pipe,
             Err(error) => {
                 let outcome = not_started(&order, error.to_string());

@@ -8,7 +8,6 @@
 //! | `archiver` | one run of the log, one base backup, and the merging of finished days |
 //! | `store` | the commands that run these, and record them in the ledger |
 //! | `replay`, `pod` | the steps of `replay.sh`, and the pod in which they run |
-//! | `direct` | the connection by which the files of a restore bypass the API server |
 //! | `rescue` | the log on the volumes of servers that do not run |
 //! | `source` | which archive and which moment a user means |
 //! | `restore`, `in_place` | the restore beside a StatefulSet, and onto its empty volume |
@@ -19,7 +18,6 @@
 //! `archiver` and `replay` know no cluster, so the `histories` test them with a real server alone.
 
 pub(crate) mod archiver;
-pub(crate) mod direct;
 mod files;
 mod first_claims;
 #[cfg(test)]

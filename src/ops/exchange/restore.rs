@@ -1,6 +1,6 @@
 //! A restore to a moment that replaces the data of a running StatefulSet. The old files stay on the volumes.
 
-use guardian_backup::copy::{self, FirstPod, Purpose, REPLAY_CONTAINER};
+use guardian_backup::copy::{self, FirstPod, Purpose};
 use guardian_backup::exchange::{self, HiddenPod, Server, VolumeChoices, VolumeFiles};
 use guardian_ledger::{Exchange, Replay, RestoreRequest, SideName};
 use guardian_objects::{named, names};
@@ -8,9 +8,8 @@ use jiff::Timestamp;
 
 use super::worker::Worker;
 use super::{Driver, Filling, PATIENCE, begin, deadline, record};
-use crate::ops::backup::postgres::direct::DirectPath;
 use crate::ops::backup::postgres::in_place;
-use crate::ops::backup::postgres::pod::ReplayPod;
+use crate::ops::backup::postgres::pod::{ReplayPod, peer};
 use crate::ops::backup::postgres::replay::{Replayer, Shell, Target};
 use crate::ops::backup::postgres::repository::Repository as _;
 use crate::ops::backup::postgres::restore::{Request, Until};
@@ -196,8 +195,7 @@ impl Filling for Replaying {
         let set = Set::open(cluster, namespace, source.set).await?;
         let worker = &driver.start(pod(driver, &set, target).await?.manifest).await?;
         let installed = interruptible("restore", LONGEST, async |stop| {
-            let shell = &DirectPath::to(worker, cluster, namespace);
-            Replayer { repository: &source.repository(stop), shell, target, keeps_subscriptions }.install().await
+            Replayer { repository: &source.repository(stop), shell: worker, target, keeps_subscriptions }.install().await
         });
         match installed.await {
             Ok(()) => {
@@ -236,8 +234,7 @@ impl Shell for Worker<'_> {
         copy::persistent_mounts(&self.manifest)
     }
 
-    async fn start(&self, command: Vec<String>, has_input: bool) -> Result<Upload, Failure> {
-        Upload::start(&self.driver.cluster, (&self.driver.namespace, Worker::name(self), REPLAY_CONTAINER), command, has_input)
-            .await
+    async fn start(&self, command: Vec<String>, input: Option<u64>) -> Result<Upload, Failure> {
+        peer(&self.driver.cluster, &self.driver.namespace, Worker::name(self)).start(command, input).await
     }
 }

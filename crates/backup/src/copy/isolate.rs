@@ -1,15 +1,15 @@
-//! Keeps a copy's pods from reaching anything but each other.
+//! Keeps a copy's pods from reaching anything but each other, DNS, and the Job that fills them.
 
 use std::net::SocketAddr;
 
-use guardian_objects::{Container, NetworkPolicy, Object, RoleBinding, StatefulSet, entries, metadata, of_kind};
+use guardian_objects::{Container, NetworkPolicy, Object, RoleBinding, StatefulSet, entries, metadata, names, of_kind};
 use guardian_policy::{InitOrder, Selector};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
 use serde_json::{Value, json};
 
 use super::beside::INSTANCE;
 use super::detach::edit_policy;
-use super::purpose::Callers;
+use super::purpose::{Callers, Purpose};
 use super::source::{ClusterInfo, Source, policy_in};
 use super::{Destination, Request};
 use crate::network;
@@ -38,6 +38,9 @@ pub(super) fn network_policy(source: &Source, request: &Request<'_>, cluster: &C
     if rules.may_call_api_server && source.of_kind::<RoleBinding>().next().is_some() {
         egress.extend(cluster.api_servers.iter().map(to_api_server));
     }
+    if request.purpose == Purpose::Proof {
+        egress.push(to_jobs());
+    }
     let guardian = json!({"namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": request.installation}}});
     let ingress = match rules.callers {
         Callers::Own => Some(json!({"from": [own, guardian]})),
@@ -49,6 +52,12 @@ pub(super) fn network_policy(source: &Source, request: &Request<'_>, cluster: &C
         None => json!({"podSelector": pods, "policyTypes": ["Egress"], "egress": egress}),
     };
     Object::from_json(json!({"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": metadata, "spec": spec}))
+}
+
+/// The pods of a proof fetch a large backup from their Job, which listens on a port that the kernel has chosen.
+fn to_jobs() -> Value {
+    let jobs = json!({"matchExpressions": [{"key": names::JOB_FOR, "operator": "Exists"}]});
+    json!({"to": [{"namespaceSelector": {}, "podSelector": jobs}], "ports": [{"port": 32768, "endPort": 60999, "protocol": "TCP"}]})
 }
 
 /// The address of an API server may be that of a node, so the rule also names the port.

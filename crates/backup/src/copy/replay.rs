@@ -18,7 +18,7 @@ pub const REPLAY: &str = "replay";
 /// The name of the container in which the log is replayed.
 pub const REPLAY_CONTAINER: &str = "postgres";
 /// The directory of the private server's socket and configuration.
-const SCRATCH: &str = "/guardian-restore";
+pub const SCRATCH: &str = "/guardian-restore";
 /// Where a pod with its own volume mounts it.
 const OWN_VOLUME: &str = "/restored";
 

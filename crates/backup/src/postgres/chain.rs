@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use guardian_ledger::Window;
 use jiff::Timestamp;
 
-use super::entry::{Base, Entry, FailedReplay, History, Log, TAG};
+use super::entry::{Base, Entry, FailedReplay, History, Log};
 use super::timeline::Segment;
 use crate::stored::Snapshot;
 
@@ -28,7 +28,7 @@ pub(super) struct Chain {
     /// They count only in [`Archive::with_rescued_logs`], because a server that starts again writes on in their last segments.
     pub(super) rescued: Vec<(String, Log)>,
     pub(super) failed_replays: Vec<(String, FailedReplay)>,
-    /// The timeline and the first number of each run of stored segments, and its last number.
+    /// The timeline and the first number of each run of full segments, and its last number.
     runs: BTreeMap<(u32, u64), u64>,
 }
 
@@ -51,7 +51,7 @@ impl Archive {
     fn of_all<'s>(snapshots: impl Iterator<Item = &'s Snapshot>) -> Self {
         let (mut archive, mut described) = (Self::default(), Vec::new());
         for snapshot in snapshots {
-            match snapshot.tag(TAG).and_then(Entry::read) {
+            match Entry::read(snapshot) {
                 Some(Entry::Log(log)) => archive.add(snapshot.id.clone(), log),
                 Some(Entry::Rescued(log)) => {
                     archive.chains.entry(log.history.clone()).or_default().rescued.push((snapshot.id.clone(), log));
@@ -73,13 +73,18 @@ impl Archive {
     /// Adds a log that has been stored.
     pub fn add(&mut self, id: String, log: Log) {
         let chain = self.chains.entry(log.history.clone()).or_default();
-        log.ranges.iter().for_each(|range| chain.add_run(*range));
+        log.full_ranges().for_each(|range| chain.add_run(range));
         let at = chain.logs.partition_point(|(_, other)| other.mark.time <= log.mark.time);
         chain.logs.insert(at, (id, log));
     }
 
     pub(super) fn files_of(&self, base: &Base) -> Option<&String> {
         self.files.iter().map(|(files, _)| files).find(|files| files.tree == base.tree).map(|files| &files.id)
+    }
+
+    /// The bytes in the files of a base backup, or 0 if restic has not recorded them.
+    pub(super) fn size_of(&self, base: &Base) -> u64 {
+        self.files.iter().find(|(files, _)| files.tree == base.tree).map_or(0, |(files, _)| files.bytes())
     }
 
     /// The history in which an installation has stored its last log, and that log.
@@ -149,7 +154,7 @@ impl Chain {
         self.runs.insert((timeline, first), last);
     }
 
-    /// The first number of the run that has this segment, if it is stored.
+    /// The first number of the run that has this segment, if it is stored in full.
     pub(super) fn run(&self, Segment { number, timeline }: Segment) -> Option<u64> {
         let ((_, first), last) = self.runs.range((timeline, 0)..=(timeline, number)).next_back()?;
         (number <= *last).then_some(*first)
@@ -157,7 +162,7 @@ impl Chain {
 
     /// The lowest number from which every segment up to the log's mark is stored.
     pub(super) fn reach(&self, Log { history, mark, .. }: &Log) -> u64 {
-        let (size, mut reach) = (history.segment_size, mark.segment + 1);
+        let (size, mut reach) = (history.segment_size, mark.segment);
         while let Some(number) = reach.checked_sub(1)
             && let Some(first) = self.run(mark.lineage.segment(number, size))
         {
@@ -170,7 +175,7 @@ impl Chain {
     pub(super) fn bases_for<'c>(&'c self, log: &'c Log) -> impl DoubleEndedIterator<Item = &'c Base> {
         let (reach, size, mark) = (self.reach(log), log.history.segment_size, &log.mark);
         self.bases.iter().map(|(_, base)| base).filter(move |base| {
-            let has_ended = base.time <= mark.time && base.stop <= (mark.segment + 1) * size;
+            let has_ended = base.time <= mark.time && base.stop <= log.end();
             let has_failed = self.failed_replays.iter().any(|(_, failed)| base.time <= failed.to && failed.from < mark.time);
             has_ended && !has_failed && base.start / size >= reach && mark.lineage.contains(base.timeline, base.stop)
         })

@@ -2,22 +2,27 @@
 //! `restic snapshots` alone shows what can be restored.
 //!
 //! A CronJob keeps its image, so an earlier guardian may add and merge entries. It leaves out the optional fields, and ignores the
-//! kinds of entries that it does not know.
+//! tags and the kinds of entries that it does not know.
 
+use std::ops::Not;
+
+use guardian_objects::sha256;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::facts::Facts;
 use super::timeline::{Lineage, Segment};
 use super::wal::Reader;
-use crate::stored::NOTE_FILE;
+use crate::stored::{NOTE_FILE, Snapshot};
 
 /// The only file of a base backup.
 pub const BASE_FILE: &str = "/base.tar";
 /// The only file of a part of the log.
 pub const LOG_FILE: &str = "/log.tar";
 /// The key of the tag, with the version of the format.
-pub(super) const TAG: &str = "archive1";
+const TAG: &str = "archive1";
+/// The key for a log that ends in an open segment. A guardian that knows only the first format would take that segment for a full one.
+const OPEN_TAG: &str = "archive2";
 
 /// restic's host for the archive of `NAMESPACE/SET`.
 #[must_use]
@@ -48,7 +53,8 @@ impl Entry {
     /// The tag. It is JSON with semicolons, because restic would split it at commas.
     #[must_use]
     pub fn tag(&self) -> String {
-        format!("{TAG}={}", serde_json::json!(self).to_string().replace(';', r"\u003b").replace(',', ";"))
+        let key = if matches!(self, Self::Log(log) if log.mark.is_open) { OPEN_TAG } else { TAG };
+        format!("{key}={}", serde_json::json!(self).to_string().replace(';', r"\u003b").replace(',', ";"))
     }
 
     /// The only file of its snapshot.
@@ -61,7 +67,8 @@ impl Entry {
         }
     }
 
-    pub(super) fn read(value: &str) -> Option<Self> {
+    pub(super) fn read(snapshot: &Snapshot) -> Option<Self> {
+        let value = snapshot.tag(OPEN_TAG).or_else(|| snapshot.tag(TAG))?;
         let entry = serde_json::from_str(&value.replace(';', ",")).ok()?;
         match &entry {
             Self::Log(Log { history, .. }) | Self::Rescued(Log { history, .. }) | Self::Base(Base { history, .. })
@@ -98,8 +105,12 @@ pub struct Mark {
     pub before: u64,
     /// The ID of the transaction after it.
     pub after: u64,
-    /// The number of the segment that was closed after both.
+    /// The number of the segment in which the log ends after both.
     pub segment: u64,
+    /// Whether the server has written on in that segment. It is then stored up to the end of the tail, and filled up with zeros.
+    /// Versions before 0.5.0 have closed the segment instead.
+    #[serde(default, rename = "open", skip_serializing_if = "Not::not")]
+    pub is_open: bool,
     /// The timeline of the server.
     pub lineage: Lineage,
     /// The last bytes of that segment. A guardian that records them also reads the log for what would end a replay.
@@ -110,6 +121,25 @@ pub struct Mark {
     pub last: Option<u64>,
 }
 
+impl Mark {
+    /// The position before which all records are stored, if a segment has `size` bytes.
+    pub(super) fn end(&self, size: u64) -> u64 {
+        let open_tail = self.tail.as_ref().filter(|_| self.is_open);
+        let within_segment = open_tail.map_or(size, |tail| tail.end);
+        self.last.map_or(self.segment * size + within_segment, |last| last + 1)
+    }
+
+    /// Whether its segment is stored in full.
+    pub(super) const fn is_closed(&self) -> bool {
+        !self.is_open && self.last.is_none()
+    }
+
+    /// Whether all log up to this mark is also that of a server with this lineage.
+    pub(super) fn is_within(&self, lineage: &Lineage, size: u64) -> bool {
+        lineage.contains(self.lineage.timeline, self.end(size))
+    }
+}
+
 /// The last bytes that a server has written into a segment.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tail {
@@ -117,6 +147,16 @@ pub struct Tail {
     pub end: u64,
     /// The beginning of the SHA-256 of up to 8 KiB before that.
     pub digest: String,
+}
+
+impl Tail {
+    /// The most bytes that the digest covers.
+    pub(super) const LENGTH: u64 = 8192;
+
+    /// Whether these are its bytes.
+    pub(super) fn has(&self, bytes: &[u8]) -> bool {
+        sha256::digits([bytes], 8) == self.digest
+    }
 }
 
 /// What a server has needed, so that a replay of its log needs it too. An unknown value is 0.
@@ -174,9 +214,6 @@ pub struct Log {
     /// Why these segments do not follow the earlier ones, if the run has found a reason.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub gap: Option<String>,
-    /// The bytes of the records in a merged log. Its segments are larger, because each run has closed one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub records: Option<u64>,
 }
 
 impl Log {
@@ -188,15 +225,20 @@ impl Log {
                 _ => ranges.push((timeline, number, number)),
             }
         }
-        Self { history, ranges, mark, needs: Needs::default(), gap: None, records: None }
+        Self { history, ranges, mark, needs: Needs::default(), gap: None }
     }
 
-    /// The most bytes of records that it can have. A segment counts as full unless a mark says where its records end.
-    pub(super) fn record_bytes(&self) -> u64 {
-        let size = self.history.segment_size;
-        let unused = self.mark.tail.as_ref().map_or(0, |tail| size.saturating_sub(tail.end));
-        let segments: u64 = self.ranges.iter().map(|(_, first, last)| (last + 1).saturating_sub(*first)).sum();
-        self.records.unwrap_or_else(|| segments.saturating_mul(size).saturating_sub(unused))
+    /// The position before which all records are stored.
+    #[must_use]
+    pub fn end(&self) -> u64 {
+        self.mark.end(self.history.segment_size)
+    }
+
+    /// The segments that it has in full. The last one is missing unless it is closed.
+    pub(super) fn full_ranges(&self) -> impl Iterator<Item = (u32, u64, u64)> {
+        let after_full = self.mark.segment + u64::from(self.mark.is_closed());
+        let begun = self.ranges.iter().filter(move |(_, first, _)| *first < after_full);
+        begun.map(move |&(timeline, first, last)| (timeline, first, last.min(after_full - 1)))
     }
 
     pub(super) fn segments(&self) -> impl Iterator<Item = Segment> {
@@ -206,8 +248,8 @@ impl Log {
     /// A reader for its records.
     #[must_use]
     pub fn reader(&self) -> Reader {
-        Reader::new(self.segments().next().map_or(self.mark.segment, |first| first.number), self.history.segment_size)
-            .until(self.mark.last)
+        let first = self.segments().next().map_or(self.mark.segment, |first| first.number);
+        Reader::new(first, self.history.segment_size).until(self.end())
     }
 
     /// For each range, the names of its first and last file without a separator. Spaces separate the ranges.

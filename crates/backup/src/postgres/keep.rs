@@ -7,7 +7,7 @@ use super::facts::Facts;
 
 /// The share of the space that is free or used by the log, in percent.
 pub const SHARE: u64 = 20;
-/// The fewest megabytes and the fewest segments with which a run may be late. Each run closes a segment.
+/// The fewest megabytes and the fewest segments with which a run may be late.
 const LEAST: u64 = 256;
 const LEAST_SEGMENTS: u64 = 4;
 /// The guardian's values are one megabyte above a multiple of this. PostgreSQL keeps whole segments, so that has no effect, but it

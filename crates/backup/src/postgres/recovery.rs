@@ -31,6 +31,8 @@ pub struct Recovery {
     pub base: Base,
     /// The ID of the snapshot with its files.
     pub files: String,
+    /// Their size, or 0 if restic has not recorded it.
+    pub bytes: u64,
     /// The first mark from the moment on.
     pub mark: Mark,
     /// The log from the base backup to that mark.
@@ -52,8 +54,8 @@ pub struct Stretch {
     pub transaction: u64,
     /// Where they are.
     pub pieces: Vec<Piece>,
-    /// The position of the last record, if the last segment is not closed.
-    last: Option<u64>,
+    /// The position before which the last record begins.
+    end: u64,
 }
 
 /// Segments that follow one another, and are in the same snapshot.
@@ -63,13 +65,21 @@ pub struct Piece {
     pub id: String,
     /// The names of the segments.
     pub names: Vec<String>,
+    /// The position up to which the last one is needed.
+    pub end: u64,
 }
 
 impl Stretch {
+    /// The most bytes that its records take.
+    #[must_use]
+    pub const fn bytes(&self) -> u64 {
+        self.end.saturating_sub(self.first * self.history.segment_size)
+    }
+
     /// A reader for its records.
     #[must_use]
     pub const fn reader(&self) -> Reader {
-        Reader::new(self.first, self.history.segment_size).until(self.last)
+        Reader::new(self.first, self.history.segment_size).until(self.end)
     }
 }
 
@@ -203,21 +213,21 @@ impl Archive {
 
     fn plan(&self, chain: &Chain, base: &Base, Log { history, mark, .. }: &Log, moment: Timestamp) -> Option<Recovery> {
         let (size, logs) = (history.segment_size, chain.logs.iter().map(|(_, log)| log));
+        let end = mark.end(size);
         let stretch = |first| {
-            let pieces = pieces(&chain.logs, (first..=mark.segment).map(|number| mark.lineage.segment(number, size)))?;
-            Some(Stretch { history: history.clone(), first, transaction: mark.after, pieces, last: mark.last })
+            let pieces = chain.pieces((first..=mark.segment).map(|number| mark.lineage.segment(number, size)), end)?;
+            Some(Stretch { history: history.clone(), first, transaction: mark.after, pieces, end })
         };
         // A mark on a timeline that a failover has abandoned says nothing about the positions on this one.
-        let is_long_before = |earlier: &&Mark| {
-            moment.duration_since(earlier.time) > LEAD
-                && mark.lineage.contains(earlier.lineage.timeline, (earlier.segment + 1) * size)
-        };
-        let long_before = logs.clone().map(|log| &log.mark).rfind(is_long_before).map_or(0, |earlier| earlier.segment + 1);
+        let is_long_before =
+            |earlier: &&Mark| moment.duration_since(earlier.time) > LEAD && earlier.is_within(&mark.lineage, size);
+        let long_before = logs.clone().map(|log| &log.mark).rfind(is_long_before).map_or(0, |earlier| earlier.end(size) / size);
         let replayed = logs.filter(|log| (base.time..=mark.time).contains(&log.mark.time));
         Some(Recovery {
             moment,
             base: base.clone(),
             files: self.files_of(base)?.clone(),
+            bytes: self.size_of(base),
             mark: mark.clone(),
             log: stretch(base.start / size)?,
             last_part: stretch(long_before.max(base.start / size).min(mark.segment))?,
@@ -229,7 +239,7 @@ impl Archive {
     #[must_use]
     pub fn relocate(&self, history: &History, planned: &[Piece]) -> Option<Vec<Piece>> {
         let names = planned.iter().flat_map(|piece| &piece.names);
-        pieces(&self.chains.get(history)?.logs, names.filter_map(|name| Segment::parse(name, history.segment_size)))
+        self.chains.get(history)?.pieces(names.filter_map(|name| Segment::parse(name, history.segment_size)), planned.last()?.end)
     }
 
     /// The stored log with the transactions that were committed in a period.
@@ -252,8 +262,9 @@ impl Archive {
             Vec::from_iter(self.chains_like(installation).flat_map(|chain| chain.logs.iter().map(move |(_, log)| (chain, log))));
         logs.sort_by_key(|(_, log)| log.mark.time);
         let mut covered = *period.start();
+        let mut beginnings = BTreeSet::new();
         for (chain, log) in logs {
-            let follows_gap = log.segments().next().is_some_and(|first| chain.reach(log) == first.number);
+            let follows_gap = beginnings.insert((&log.history, chain.reach(log)));
             if follows_gap && covered < log.mark.time.min(*period.end()) {
                 notes.push(format!("The stored log is incomplete between {covered:.0} and {:.0}.", log.mark.time));
             }
@@ -285,33 +296,59 @@ impl Archive {
 
 impl Chain {
     /// The segments of these logs, each once. A gap or a failover that has abandoned some log begins another stretch.
-    fn stretches<'c>(&self, logs: impl Iterator<Item = &'c Log>) -> Vec<Stretch> {
+    fn stretches<'c>(&self, logs: impl Iterator<Item = &'c Log> + Clone) -> Vec<Stretch> {
         let mut seen = BTreeSet::new();
-        let all = logs.flat_map(|log| log.segments().map(move |segment| (segment, log)));
-        let all = Vec::from_iter(all.filter(|(segment, _)| seen.insert(*segment)));
+        let mut all = Vec::new();
+        let mut later = logs;
+        while let Some(log) = later.next() {
+            let is_continued = later.clone().any(|other| continues_last_segment(other, log));
+            let needed = log.segments().filter(|segment| !is_continued || segment.number < log.mark.segment);
+            all.extend(needed.filter(|segment| seen.insert(*segment)).map(|segment| (segment, log)));
+        }
         let follows = |(one, _): &(Segment, &Log), (next, log): &(Segment, &Log)| {
-            one.number + 1 == next.number && log.mark.lineage.segment(one.number, log.history.segment_size) == *one
+            let is_before =
+                one.number + 1 == next.number && log.mark.lineage.segment(one.number, log.history.segment_size) == *one;
+            is_before && self.run(*one).is_some()
         };
         let stretch = |run: &[(Segment, &Log)]| {
-            let ((first, log), pieces) = (run.first()?, pieces(&self.logs, run.iter().map(|(segment, _)| *segment))?);
-            let last = run.last()?.1.mark.last;
-            Some(Stretch { history: log.history.clone(), first: first.number, transaction: log.mark.after, pieces, last })
+            let (first, log) = run.first()?;
+            let end = run.last()?.1.end();
+            let pieces = self.pieces(run.iter().map(|(segment, _)| *segment), end)?;
+            Some(Stretch { history: log.history.clone(), first: first.number, transaction: log.mark.after, pieces, end })
         };
         all.chunk_by(follows).filter_map(stretch).collect()
     }
+
+    /// Where these segments are, unless something is missing before the position `end`. Of the copies of a segment, the first of the
+    /// longest counts.
+    pub(super) fn pieces(&self, segments: impl IntoIterator<Item = Segment>, end: u64) -> Option<Vec<Piece>> {
+        let mut longest: BTreeMap<Segment, (&String, &Log, u64)> = BTreeMap::new();
+        for (id, log) in &self.logs {
+            for segment in log.segments() {
+                let stored = log.end().min((segment.number + 1) * log.history.segment_size);
+                if longest.get(&segment).is_none_or(|(.., known)| *known < stored) {
+                    longest.insert(segment, (id, log, stored));
+                }
+            }
+        }
+        let mut pieces: Vec<Piece> = Vec::new();
+        for segment in segments {
+            let (id, log, stored) = *longest.get(&segment)?;
+            let size = log.history.segment_size;
+            let needed = end.min((segment.number + 1) * size);
+            if stored < needed {
+                return None;
+            }
+            let mut names = pieces.pop_if(|piece| piece.id == *id).map(|piece| piece.names).unwrap_or_default();
+            names.push(segment.name(size));
+            pieces.push(Piece { id: id.clone(), names, end: needed });
+        }
+        Some(pieces)
+    }
 }
 
-/// Where these segments are, unless one is missing. If a segment was stored twice, the first copy counts.
-pub(super) fn pieces(logs: &[(String, Log)], segments: impl IntoIterator<Item = Segment>) -> Option<Vec<Piece>> {
-    let places: BTreeMap<Segment, (&String, u64)> =
-        logs.iter().rev().flat_map(|(id, log)| log.segments().map(move |one| (one, (id, log.history.segment_size)))).collect();
-    let mut pieces: Vec<Piece> = Vec::new();
-    for segment in segments {
-        let (id, size) = *places.get(&segment)?;
-        match pieces.last_mut() {
-            Some(piece) if piece.id == *id => piece.names.push(segment.name(size)),
-            _ => pieces.push(Piece { id: id.clone(), names: vec![segment.name(size)] }),
-        }
-    }
-    Some(pieces)
+/// Whether the later log has all that the earlier one has of its open segment, perhaps in a file of the next timeline.
+fn continues_last_segment(later: &Log, earlier: &Log) -> bool {
+    let has_number = later.ranges.iter().any(|(_, first, last)| (first..=last).contains(&&earlier.mark.segment));
+    has_number && !earlier.mark.is_closed() && earlier.mark.is_within(&later.mark.lineage, later.history.segment_size)
 }

@@ -1,7 +1,7 @@
 //! What is saved from the volume of a server that does not run, and when that counts.
 //!
-//! No server can close the last segment or say where the log ends. So the records are read, from the last stored segment on. Each
-//! names the one before it, which shows that the volume continues the archive. The rescued log ends with the last commit.
+//! No server can say where the log ends, so the records are read, from the last stored segment on. If that is open, the volume has to
+//! have the bytes of its tail. If it is closed, the volume's next record has to name its last one. The rescued log ends with the last commit.
 
 mod pod;
 
@@ -10,9 +10,9 @@ use std::collections::BTreeSet;
 pub use pod::{as_reader, pod_name};
 
 use super::chain::{Archive, Chain};
-use super::entry::{Base, Log, Mark};
+use super::entry::{Base, Log, Mark, Tail};
 use super::facts::Facts;
-use super::recovery::{Piece, pieces};
+use super::recovery::Piece;
 use super::replayable::obstacle;
 use super::timeline::Lineage;
 use super::transactions::whole_id;
@@ -26,7 +26,7 @@ const SMALLEST_PAGE: usize = 1024;
 pub struct Rescue {
     /// The last stored log that the volume can continue.
     pub stored: Log,
-    /// Where its last segment is, which has to be read first.
+    /// Where its last segment is, if that is closed. It has to be read first.
     pub pieces: Vec<Piece>,
     /// The files on the volume that may follow it. The last ones can be prepared for later.
     pub names: Vec<String>,
@@ -38,6 +38,8 @@ pub struct Rescue {
     position: u64,
     /// The bytes since the last multiple of [`SMALLEST_PAGE`].
     piece: Vec<u8>,
+    /// The bytes that the volume has in the place of the stored tail.
+    tail: Vec<u8>,
     /// The position of the last page that the server is known to have written.
     written: u64,
 }
@@ -60,23 +62,23 @@ impl Archive {
         if lineage.timeline < newest.mark.lineage.timeline {
             return None;
         }
-        let is_shared = |log: &&Log| log.segments().last() == Some(lineage.segment(log.mark.segment, size));
-        let stored = chain.logs.iter().map(|(_, log)| log).rfind(is_shared)?.clone();
+        let stored = chain.logs.iter().map(|(_, log)| log).rfind(|log| log.mark.is_within(&lineage, size))?.clone();
         let files = BTreeSet::from_iter(volume.all("file"));
-        let following = (stored.mark.segment + 1..).map(|number| lineage.segment(number, size).name(size));
+        let following = (stored.end() / size..).map(|number| lineage.segment(number, size).name(size));
         let names = Vec::from_iter(following.take_while(|name| files.contains(name.as_str())));
         let written = |line: &str| {
             let (name, position) = line.split_once(' ')?;
             position.parse::<u64>().ok().filter(|position| lineage.segment(position / size, size).name(size) == name)
         };
         Some(Rescue {
-            pieces: pieces(&chain.logs, stored.segments().last())?,
+            pieces: chain.pieces(stored.segments().last().filter(|_| stored.mark.is_closed()), stored.end())?,
             names,
             reader: Reader::new(stored.mark.segment, size).with_checksums(),
             position: stored.mark.segment * size,
             piece: Vec::new(),
+            tail: Vec::new(),
             written: volume.all("begins").filter_map(written).max().unwrap_or_default(),
-            mark: Mark { lineage, tail: None, ..stored.mark.clone() },
+            mark: Mark { lineage, is_open: false, tail: None, ..stored.mark.clone() },
             stored,
             has_ended: false,
         })
@@ -130,14 +132,32 @@ impl Rescue {
         !self.has_ended
     }
 
+    /// Collects the bytes in the place of an open segment's tail. Returns whether they are complete with this piece, and differ.
+    fn contradicts_tail(&mut self) -> bool {
+        let Some(tail) = self.stored.mark.tail.as_ref().filter(|_| self.stored.mark.is_open) else { return false };
+        let end = self.stored.end();
+        let place = end - tail.end.min(Tail::LENGTH)..end;
+        let next = self.position + SMALLEST_PAGE as u64;
+        if next <= place.start || self.position >= end {
+            return false;
+        }
+        self.tail.extend((self.position..).zip(&self.piece).filter(|(at, _)| place.contains(at)).map(|(_, byte)| byte));
+        next >= end && !tail.has(&self.tail)
+    }
+
     fn read_piece(&mut self) {
+        self.has_ended = self.has_ended || self.contradicts_tail();
         if self.has_ended {
             if self.piece.get(8..16) == Some(&self.position.to_le_bytes()) {
                 self.written = self.written.max(self.position);
             }
             return;
         }
+        let stored_end = self.stored.end();
         let read = self.reader.read(&self.piece, &mut |record| {
+            if record.position < stored_end {
+                return;
+            }
             self.has_ended |= obstacle(&record).is_some();
             if let Event::Committed(commit) = record.event
                 && !self.has_ended
@@ -155,9 +175,9 @@ impl Rescue {
     #[must_use]
     pub fn log(&self) -> Option<Log> {
         let Self { stored, mark, .. } = self;
-        let numbers = stored.mark.segment + 1..=mark.segment;
-        let segments = Vec::from_iter(numbers.map(|number| mark.lineage.segment(number, stored.history.segment_size)));
-        (!segments.is_empty()).then(|| Log { needs: stored.needs, ..Log::of(stored.history.clone(), segments, mark.clone()) })
+        let size = stored.history.segment_size;
+        let segments = (stored.end() / size..=mark.segment).map(|number| mark.lineage.segment(number, size));
+        mark.last.is_some().then(|| Log { needs: stored.needs, ..Log::of(stored.history.clone(), segments, mark.clone()) })
     }
 
     /// Checks that the reading has reached the end of what the server has written.

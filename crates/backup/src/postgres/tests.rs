@@ -1,4 +1,7 @@
-//! A simulated primary writes, fails over and recycles its log, while runs store it.
+//! A simulated primary writes, fails over and recycles its log, while runs store it. Here, each run closes a segment, as it has before
+//! version 0.5.0.
+
+mod open_segments;
 
 use guardian_ledger::State;
 use jiff::{SignedDuration, Timestamp};
@@ -10,8 +13,27 @@ use crate::stored::Snapshot;
 
 const SIZE: u64 = 16 << 20;
 /// The bytes of each base backup.
-const FILES: u64 = 10 * SIZE;
+const FILES: u64 = 200 * SIZE;
 const WEEKLY: BaseSchedule<'_> = BaseSchedule { times: "0 3 * * * UTC", is_weekly: true };
+
+/// A base backup during which one segment was written.
+fn base(history: History, tree: String, timeline: u32, start: u64, time: Timestamp) -> Base {
+    Base {
+        history,
+        tree,
+        timeline,
+        start,
+        stop: start + SIZE,
+        time,
+        version: 17,
+        folder: "/a;b,c".to_owned(),
+        user: "postgres".to_owned(),
+        libraries: String::new(),
+        pgdata: String::new(),
+        invalid: Vec::new(),
+        image: String::new(),
+    }
+}
 
 #[derive(Clone)]
 struct World {
@@ -80,6 +102,7 @@ impl World {
     fn log_with(&mut self, position: impl FnOnce(Position) -> Position, edit: impl FnOnce(&mut Log)) -> Log {
         let position = position(self.mark());
         let mut log = self.archive().next_log(self.uid, position);
+        log.mark.is_open = false;
         edit(&mut log);
         self.store(&Entry::Log(log.clone()));
         log
@@ -89,23 +112,8 @@ impl World {
     fn copy(&mut self) {
         let (history, start) = (self.log().history, self.current * SIZE + 40);
         let tree = self.store(&Entry::Files { installation: self.uid.to_owned() });
-        let (time, timeline) = (self.wait(1), self.lineage.timeline);
-        let [folder, user, libraries] = ["/a;b,c", "postgres", ""].map(str::to_owned);
-        self.store(&Entry::Base(Base {
-            history,
-            tree,
-            timeline,
-            start,
-            stop: start + SIZE,
-            time,
-            version: 17,
-            folder,
-            user,
-            libraries,
-            pgdata: String::new(),
-            invalid: Vec::new(),
-            image: String::new(),
-        }));
+        let time = self.wait(1);
+        self.store(&Entry::Base(base(history, tree, self.lineage.timeline, start, time)));
         self.current += 2;
     }
 
@@ -275,7 +283,7 @@ fn a_base_backup_is_due_with_the_dumps_but_at_most_daily() {
     assert_eq!([2, 14].map(|hours| is_due("0 * * * * UTC", hours)), [false, true]);
 }
 
-/// Runs the CronJobs for 22 days, with so many full segments in each of them. Returns the days and hours of the base backups.
+/// Runs the CronJobs for 22 days, with so many segments in each of them beside the 24 that the runs close. Returns the days and hours of the base backups.
 fn weekly_base_backups(segments: u64) -> Vec<String> {
     let (mut world, mut state, mut made) = (World::new(), State::new("one"), Vec::new());
     for hour in 0..22 * 24 {
@@ -299,10 +307,10 @@ fn weekly_base_backups(segments: u64) -> Vec<String> {
 }
 
 #[test]
-fn base_backups_are_weekly_unless_the_records_outgrow_them_and_the_window_keeps_its_length() {
+fn base_backups_are_weekly_unless_the_log_outgrows_them_and_the_window_keeps_its_length() {
     assert_eq!(weekly_base_backups(0), ["01 00", "08 03", "15 03", "22 03"]);
-    assert_eq!(weekly_base_backups(3)[..3], ["01 00", "04 03", "07 03"]);
-    let busy = weekly_base_backups(11);
+    assert_eq!(weekly_base_backups(50)[..3], ["01 00", "04 03", "07 03"]);
+    let busy = weekly_base_backups(201);
     assert!(busy.len() == 22 && busy[1..].iter().all(|time| time.ends_with(" 03")), "{busy:?}");
 }
 

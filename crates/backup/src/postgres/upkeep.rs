@@ -10,7 +10,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::chain::{Archive, Chain};
 use super::entry::{Base, Log, Needs};
-use super::recovery::{Piece, pieces};
+use super::recovery::Piece;
 
 /// Dumps may be made every hour, but base backups are made at most daily.
 const SHORTEST_PAUSE: SignedDuration = SignedDuration::from_hours(12);
@@ -69,16 +69,11 @@ impl Archive {
         })
     }
 
-    /// The mark from which on the records after a base backup are larger than its files.
+    /// The mark from which on the log after a base backup is larger than its files.
     fn outgrown(&self, chain: &Chain, base: &Base) -> Option<Timestamp> {
-        let size = self.files.iter().find(|(files, _)| files.tree == base.tree).map_or(0, |(files, _)| files.bytes());
-        let mut records = 0_u64;
-        chain.logs.iter().map(|(_, log)| log).filter(|log| log.mark.time > base.time).find_map(|log| {
-            // A merged log also has the records of that day before the base backup.
-            let after_base = ((log.mark.segment + 1) * log.history.segment_size).saturating_sub(base.start);
-            records = records.saturating_add(log.record_bytes()).min(after_base);
-            (records > size).then_some(log.mark.time)
-        })
+        let size = self.size_of(base);
+        let mut later = chain.logs.iter().map(|(_, log)| log).filter(|log| log.mark.time > base.time);
+        later.find(|log| log.end().saturating_sub(base.start) > size).map(|log| log.mark.time)
     }
 
     /// The logs of each finished day become one. A failover and a gap each begin another, because the last mark before them is needed.
@@ -89,7 +84,8 @@ impl Archive {
         for chain in self.chains_of(installation) {
             let kind = |log: &Log| (day(log.mark.time), log.mark.lineage.timeline, chain.reach(log), log.mark.tail.is_some());
             let groups = chain.logs.chunk_by(|(_, one), (_, next)| kind(one) == kind(next));
-            merges.extend(groups.filter_map(merge).filter(|merge| day(merge.log.mark.time) < day(now)));
+            let finished = groups.filter(|logs| logs.iter().all(|(_, log)| day(log.mark.time) < day(now)));
+            merges.extend(finished.filter_map(|logs| merge(chain, logs)));
         }
         merges
     }
@@ -167,15 +163,15 @@ fn day(time: Timestamp) -> Date {
     time.to_zoned(TimeZone::UTC).date()
 }
 
-/// One log in place of several.
-fn merge(logs: &[(String, Log)]) -> Option<Merge> {
+/// One log in place of several. It takes the longest copy of its last segment, so that it overwrites no longer one if a user unpacks
+/// the snapshots in the order in which they were stored.
+fn merge(chain: &Chain, logs: &[(String, Log)]) -> Option<Merge> {
     let [(_, first), .., (_, last)] = logs else { return None };
     let segments: BTreeSet<_> = logs.iter().flat_map(|(_, log)| log.segments()).collect();
     let needs = logs.iter().map(|(_, log)| log.needs).fold(Needs::default(), Needs::and);
-    let records = Some(logs.iter().map(|(_, log)| log.record_bytes()).fold(0, u64::saturating_add));
     Some(Merge {
-        pieces: pieces(logs, segments.iter().copied())?,
-        log: Log { needs, records, gap: first.gap.clone(), ..Log::of(last.history.clone(), segments, last.mark.clone()) },
+        pieces: chain.pieces(segments.iter().copied(), last.end())?,
+        log: Log { needs, gap: first.gap.clone(), ..Log::of(last.history.clone(), segments, last.mark.clone()) },
         replaced: logs.iter().map(|(id, _)| id.clone()).collect(),
     })
 }

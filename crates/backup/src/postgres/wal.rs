@@ -30,8 +30,8 @@ pub struct Reader {
     open: Option<OpenRecord>,
     /// The position of the last complete record.
     previous: Option<u64>,
-    /// The position of the record after which everything is ignored.
-    last: Option<u64>,
+    /// The position from which on no record begins.
+    end: u64,
     has_checksums: bool,
 }
 
@@ -58,15 +58,15 @@ impl Reader {
             unused_until: 0,
             open: None,
             previous: None,
-            last: None,
+            end: u64::MAX,
             has_checksums: false,
         }
     }
 
-    /// Ends the log with the record at this position, for a last segment that its server has not closed.
+    /// Ends the log with the last record that begins before this position. An open segment has no record that marks its end.
     #[must_use]
-    pub(super) const fn until(mut self, last: Option<u64>) -> Self {
-        self.last = last;
+    pub(super) const fn until(mut self, end: u64) -> Self {
+        self.end = end;
         self
     }
 
@@ -137,6 +137,9 @@ impl Reader {
         }
         while offset.next_multiple_of(ALIGNMENT) < page.len() && self.unused_until <= self.position {
             offset = offset.next_multiple_of(ALIGNMENT);
+            if self.has_ended_at(offset) {
+                break;
+            }
             let rest = page.get(offset..)?;
             let mut open = match self.open.take() {
                 Some(open) => open,
@@ -160,7 +163,15 @@ impl Reader {
                 self.complete(&open, magic, take)?;
             }
         }
+        if self.has_ended_at(page.len()) {
+            self.unused_until = u64::MAX;
+        }
         Some(())
+    }
+
+    /// Whether nothing has to be read from this offset in the present page on.
+    const fn has_ended_at(&self, offset: usize) -> bool {
+        self.open.is_none() && self.position + offset as u64 >= self.end
     }
 
     fn complete(
@@ -176,9 +187,6 @@ impl Reader {
         self.previous.replace(*position).is_none_or(|previous| previous == header.previous).then_some(())?;
         if header.is_switch() {
             self.unused_until = (self.position + 1).next_multiple_of(self.segment_size);
-        }
-        if self.last == Some(*position) {
-            self.unused_until = u64::MAX;
         }
         let record = |event| Record { position: *position, transaction: header.transaction, event };
         header.event(bytes, magic).map(record).into_iter().for_each(take);
@@ -288,6 +296,22 @@ mod tests {
             let later = commits(2, &log[SEGMENT..], piece);
             // The rest of a switch may be all that a segment has.
             prop_assert!(later.as_ref().map_or_else(|_| log[SEGMENT + 16] > 0, |later| all.ends_with(later)), "{:?}", later);
+        }
+
+        #[test]
+        fn a_log_that_is_cut_before_any_record_and_filled_with_zeros_has_the_records_before_the_cut(
+            paddings in prop::collection::vec(prop_oneof![0..99_usize, 0..9000_usize].prop_map(Some), 1..40),
+        ) {
+            let whole = log(&paddings);
+            let mut starts = Vec::new();
+            Reader::new(1, SEGMENT as u64).read(&whole, &mut |record| starts.push(record.position)).unwrap();
+            for (count, end) in starts.into_iter().enumerate() {
+                let mut cut = whole[..end as usize - SEGMENT].to_vec();
+                cut.resize(cut.len().next_multiple_of(SEGMENT), 0);
+                let mut found = 0;
+                prop_assert_eq!(Reader::new(1, SEGMENT as u64).until(end).read(&cut, &mut |_| found += 1), Ok(()));
+                prop_assert_eq!(found, count);
+            }
         }
 
         #[test]

@@ -67,7 +67,7 @@ impl Jobs<'_> {
     /// Starts a Job, and returns its name.
     pub(crate) async fn start(&self, step: &str) -> Outcome<String> {
         let job = format!("{step}-{}", fastrand::u32(..));
-        self.home.kubectl.run(&["create", "job", &job, &format!("--from=cronjob/{}", self.name(step))]).await?.ok()?;
+        start_once(&self.home.kubectl, &job, &self.name(step)).await?;
         Ok(job)
     }
 
@@ -111,6 +111,16 @@ impl Jobs<'_> {
     pub(crate) async fn status(&self) -> Outcome<Value> {
         Ok(guardian(&["status", "-n", &self.ns.name, self.set, "-o", "json"]).await?.json()?["sets"][0].take())
     }
+}
+
+/// Creates a Job from a CronJob. One that stores the log ends after its first run.
+pub(crate) async fn start_once(home: &Kubectl, job: &str, cron_job: &str) -> Outcome {
+    let from = format!("--from=cronjob/{cron_job}");
+    let mut manifest = home.run(&["create", "job", job, &from, "--dry-run=client", "-o", "json"]).await?.ok()?.json()?;
+    if let Some(arguments) = manifest["spec"]["template"]["spec"]["containers"][0]["args"].as_array_mut() {
+        arguments.retain(|word| !word.as_str().is_some_and(|word| word.starts_with("--for=")));
+    }
+    home.with_input(&["create", "-f", "-"], &manifest.to_string()).await?.ok().map(drop)
 }
 
 /// The output of `guardian backup schedule`, with CronJobs that are suspended and do not retry.

@@ -25,14 +25,13 @@ pub(crate) struct Archiver<'a, R, S> {
 }
 
 impl<R: Repository, S: Server> Archiver<'_, R, S> {
-    /// Adds the log that `archive` lacks, and returns it. The caller lists the archive first, so that no segment is closed while the
-    /// repository does not answer, and the kept log lasts longer.
+    /// Adds the log that `archive` lacks, and returns it. If no replay could pass that, the log goes on after a gap. Only this case closes
+    /// a segment, because each later run would meet the same record in it.
     pub(crate) async fn log(&self, archive: &mut Archive) -> Result<Log, Failure> {
         let stored = self.store_log(archive, self.mark(archive).await?).await;
-        match stored.as_ref().err().and_then(Unrestorable::reason_for) {
-            Some(why) => self.store_log(archive, self.mark(archive).await?.after_gap(why.to_owned())).await,
-            None => stored,
-        }
+        let Some(why) = stored.as_ref().err().and_then(Unrestorable::reason_for) else { return stored };
+        unless_stopped(self.repository.stop(), self.primary.ask(Step::new("close_segment"))).await?;
+        self.store_log(archive, self.mark(archive).await?.after_gap(why.to_owned())).await
     }
 
     /// Stores the log before and after the files, so that the archive has all that their recovery needs.
@@ -58,7 +57,7 @@ impl<R: Repository, S: Server> Archiver<'_, R, S> {
         Ok(archive)
     }
 
-    /// Commits two transactions, closes the segment, and says where the server is.
+    /// Commits the transactions of a mark, and says where the server is.
     async fn mark(&self, archive: &Archive) -> Result<Position, Failure> {
         let step = Step::new("mark").with("GUARDIAN_TAILS", archive.tails_to_ask_for(self.installation));
         Ok(Position::read(&unless_stopped(self.repository.stop(), self.primary.ask(step)).await?, self.volume)?)
@@ -73,8 +72,9 @@ impl<R: Repository, S: Server> Archiver<'_, R, S> {
             obstacle.map_or(Ok(()), |why| Err(why.to_owned()))
         };
         let write = async |sink: &mut UnixStream, stop: &CancellationToken| {
-            let (copied, _) =
-                self.copy(Step::new("copy_log").with("GUARDIAN_RANGES", log.name_ranges()), sink, stop, inspect).await?;
+            let end = (log.end() - log.mark.segment * log.history.segment_size).to_string();
+            let step = Step::new("copy_log").with("GUARDIAN_RANGES", log.name_ranges()).with("GUARDIAN_END", end);
+            let (copied, _) = self.copy(step, sink, stop, inspect).await?;
             files::finish_log(&log.mark.lineage, sink).await?;
             let is_complete = copied == log.names().len();
             is_complete.then_some(()).ok_or_else(|| "the server has recycled segments of its log before they were stored".into())

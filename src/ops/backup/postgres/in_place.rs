@@ -19,7 +19,6 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::Unrestorable;
-use super::direct::DirectPath;
 use super::first_claims::{self, NotSeenEmpty};
 use super::pod::{self, ReplayPod, START};
 use super::replay::{Replayer, Target};
@@ -133,8 +132,7 @@ impl InPlace<'_> {
         }
         let repository = &self.source.repository(stop);
         let keeps_subscriptions = self.keeps_subscriptions;
-        let shell = &DirectPath::to(&pod, self.source.cluster, namespace);
-        let installed = match (Replayer { repository, shell, target: self.target, keeps_subscriptions }).install().await {
+        let installed = match (Replayer { repository, shell: &pod, target: self.target, keeps_subscriptions }).install().await {
             Err(error) => Err(pod.helper().explain(error).await),
             installed => installed,
         };

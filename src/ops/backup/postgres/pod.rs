@@ -11,6 +11,7 @@ use guardian_objects::{Claim, Object, Pod, Refusal, named, names};
 use serde_json::json;
 
 use super::replay::Shell;
+use crate::ops::backup::direct::Peer;
 use crate::ops::backup::upload::Upload;
 use crate::plumbing::cluster::Cluster;
 use crate::plumbing::copy::{new_seed, planned, storage_classes};
@@ -153,9 +154,14 @@ impl Shell for ReplayPod<'_> {
         copy::persistent_mounts(&self.manifest)
     }
 
-    async fn start(&self, command: Vec<String>, has_input: bool) -> Result<Upload, Failure> {
-        Upload::start(self.cluster, (self.namespace, self.name(), REPLAY_CONTAINER), command, has_input).await
+    async fn start(&self, command: Vec<String>, input: Option<u64>) -> Result<Upload, Failure> {
+        peer(self.cluster, self.namespace, self.name()).start(command, input).await
     }
+}
+
+/// The container in which a pod replays the log.
+pub(crate) const fn peer<'a>(cluster: &'a Cluster, namespace: &'a str, pod: &'a str) -> Peer<'a> {
+    Peer { cluster, namespace, pod, container: REPLAY_CONTAINER, folder: copy::SCRATCH, tools: "" }
 }
 
 /// A conflict in writing the status of a quota does not count, because it does not show that the quota is used up.

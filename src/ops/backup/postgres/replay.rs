@@ -40,7 +40,8 @@ pub(crate) trait Shell {
     /// The paths below which files last.
     fn volumes(&self) -> Vec<&str>;
 
-    async fn start(&self, command: Vec<String>, has_input: bool) -> Result<Upload, Failure>;
+    /// Starts a command. `input` is the number of bytes that it is about to get, if it reads any.
+    async fn start(&self, command: Vec<String>, input: Option<u64>) -> Result<Upload, Failure>;
 
     /// Tells the user what happens there.
     fn tell(&self, sentence: &str) {
@@ -201,7 +202,12 @@ impl<R: Repository, S: Shell> Replayer<'_, R, S> {
 
     async fn step_until(&self, step: &str, query: &str, input: Input, stop: &CancellationToken) -> Result<String, Failure> {
         let place = self.shell.name();
-        let started = self.shell.start(self.command(step, query, input), input != Input::Nothing);
+        let bytes = match input {
+            Input::Nothing => None,
+            Input::Files => Some(self.target.recovery.bytes),
+            Input::Log => Some(self.target.recovery.log.bytes()),
+        };
+        let started = self.shell.start(self.command(step, query, input), bytes);
         let Upload { mut stdin, stdout, mut stderr, has_succeeded } = unless_stopped(stop, started).await?;
         let (has_ended, mut errors) = (stop.child_token(), Vec::new());
         let send = async {

@@ -98,7 +98,7 @@ pub(super) async fn send_log(
     stop: &CancellationToken,
 ) -> Result<(), Failure> {
     let (mut pieces, mut next) = (pieces.to_vec(), 0);
-    while let Some(rest @ [Piece { id, names }, ..]) = pieces.get(next..) {
+    while let Some(rest @ [Piece { id, names, .. }, ..]) = pieces.get(next..) {
         let ((mut sink, tar), mut has_begun) = (io::duplex(BUFFER), false);
         let read = async move { repository.read(id, LOG_FILE, &mut sink, stop).await };
         let select = async {

@@ -112,7 +112,7 @@ impl<S: Shell> Volume<'_, S> {
         take: impl AsyncFnOnce(BufReader<DuplexStream>) -> io::Result<()>,
     ) -> Result<(), Failure> {
         let command = ["sh", "-c", scripts::RESCUE, "sh", self.folder].map(str::to_owned);
-        let Upload { stdout, mut stderr, has_succeeded, .. } = self.shell.start([&command, names].concat(), false).await?;
+        let Upload { stdout, mut stderr, has_succeeded, .. } = self.shell.start([&command, names].concat(), None).await?;
         let mut errors = String::new();
         let (taken, _, has_succeeded) =
             tokio::join!(take(BufReader::with_capacity(BUFFER, stdout)), stderr.read_to_string(&mut errors), has_succeeded);

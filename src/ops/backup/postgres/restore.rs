@@ -8,7 +8,6 @@ use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Namespace;
 use kube::Api;
 
-use super::direct::DirectPath;
 use super::first_claims;
 use super::in_place::InPlace;
 use super::pod::ReplayPod;
@@ -84,8 +83,8 @@ impl Request<'_> {
         let restored = interruptible("restore", LONGEST, async |stop| {
             let (repository, keeps_subscriptions) = (&self.source.repository(stop), self.keeps_subscriptions);
             let (target, created) = tokio::join!(Target::find(repository, recovery), unless_stopped(stop, pod.create()));
-            let (target, shell) = (&created.and(target)?, &DirectPath::to(&pod, cluster, namespace));
-            match (Replayer { repository, shell, target, keeps_subscriptions }).restore().await {
+            let target = &created.and(target)?;
+            match (Replayer { repository, shell: &pod, target, keeps_subscriptions }).restore().await {
                 Err(error) => Err(pod.helper().explain(error).await),
                 Ok(()) => Ok(target.data()),
             }

@@ -36,6 +36,10 @@ impl Step {
         self
     }
 
+    fn name(&self) -> &str {
+        self.0.first().map_or("", |(_, name)| name)
+    }
+
     /// It runs in the container and with the variables of the task `dump`.
     fn command(self, policy: &Policy, timeout: Option<Duration>) -> Result<Command, Failure> {
         postgres::require_postgres(policy)?;
@@ -46,7 +50,7 @@ impl Step {
             ..task::own(policy, DUMP)?.hook
         };
         hook.timeout = timeout.unwrap_or(hook.timeout);
-        let name = self.0.first().map(|(_, name)| format!("tasks.{name}")).unwrap_or_default();
+        let name = format!("tasks.{}", self.name());
         hook.env.extend(self.0.into_iter().map(|(key, value)| (key.to_owned(), value)));
         Ok(Command { name, hook })
     }
@@ -97,7 +101,8 @@ impl Server for InPod<'_> {
     }
 
     async fn stream(&self, step: Step, to: &mut DuplexStream, stop: &CancellationToken) -> Result<bool, Failure> {
-        dump::unrecorded(self.runner, self.ordinal, &step.command(&self.runner.policy, None)?, to, stop).await
+        let prints_all_data = step.name() == "copy_base";
+        dump::unrecorded(self.runner, self.ordinal, &step.command(&self.runner.policy, None)?, prints_all_data, to, stop).await
     }
 }
 

@@ -1,5 +1,5 @@
-//! Sends a segment to `replay.sh` without its empty parts. Each run of the archiver closes a segment, so a quiet server's log is
-//! nearly all zeros.
+//! Sends a segment to `replay.sh` without its empty parts. An open segment ends with zeros, and so does one that was closed
+//! early, as by `archive_timeout`.
 
 use tokio::io::{self, AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 

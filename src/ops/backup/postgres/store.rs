@@ -8,7 +8,7 @@ use guardian_backup::postgres::{Archive, BaseSchedule};
 use guardian_backup::stored::Hosts;
 use guardian_ledger::backup_steps::{self, BASE, LOG, MERGE};
 use guardian_objects::quantity::counted;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 
 use super::archiver::{self, Archiver};
@@ -21,6 +21,7 @@ use crate::plumbing::failure::Failure;
 use crate::plumbing::now;
 use crate::plumbing::runner::Runner;
 use crate::plumbing::set::Set;
+use crate::plumbing::signals::Signals;
 
 /// The time in which a switchover usually ends, or a replaced pod is back.
 const RESTART: Duration = Duration::from_secs(20);
@@ -51,6 +52,24 @@ pub(crate) async fn log(set: &Set, settings: &Settings) -> Result<String, Failur
         damage::note(&mut ledger.state, &ended, began);
     });
     recorded.await.and(ended)
+}
+
+/// Begins a run now, and one each minute for the rest of the period. A failure or a signal ends that.
+pub(crate) async fn each_minute(period: Duration, run: impl AsyncFn() -> Result<(), Failure>) -> Result<(), Failure> {
+    let mut signals = Signals::new()?;
+    let end = Instant::now() + period;
+    loop {
+        let next = Instant::now() + Duration::from_mins(1);
+        Box::pin(run()).await?;
+        if next.max(Instant::now()) >= end {
+            return Ok(());
+        }
+        tokio::select! {
+            biased;
+            _ = signals.recv() => return Ok(()),
+            () = sleep_until(next) => {}
+        }
+    }
 }
 
 /// Repeats an attempt once, unless the repository is at fault. A switchover or an update ends the sessions of the run that it meets,
@@ -127,9 +146,26 @@ pub(crate) async fn begin<'a>(
 
 #[cfg(test)]
 mod tests {
-    use std::cell::Cell;
+    use std::cell::{Cell, RefCell};
 
     use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn runs_begin_a_minute_apart_or_after_a_slow_one_until_the_period_ends_or_one_fails() {
+        for (minutes, seconds_each, failing, expected) in
+            [(0, 5, 9, &[0][..]), (3, 5, 9, &[0, 60, 120]), (3, 100, 9, &[0, 100]), (3, 5, 2, &[0, 60])]
+        {
+            let began = Instant::now();
+            let starts = RefCell::new(Vec::new());
+            let run = async || {
+                starts.borrow_mut().push(began.elapsed().as_secs());
+                sleep(Duration::from_secs(seconds_each)).await;
+                if starts.borrow().len() == failing { Err("it has failed".into()) } else { Ok(()) }
+            };
+            assert_eq!(each_minute(Duration::from_mins(minutes), run).await.is_err(), failing == 2);
+            assert_eq!(*starts.borrow(), expected);
+        }
+    }
 
     #[tokio::test(start_paused = true)]
     async fn only_the_first_failure_of_a_server_gets_a_second_chance() {

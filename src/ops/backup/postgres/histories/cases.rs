@@ -129,6 +129,55 @@ async fn a_volume_from_a_snapshot_begins_another_history_although_it_has_passed_
 
 #[tokio::test]
 #[ignore = "it needs PostgreSQL: make histories"]
+async fn runs_close_no_segment_and_its_moments_restore_after_a_crash_and_a_failover_that_abandons_its_end() {
+    let world = with_shop(16);
+    world.base().await;
+    let mut moments = Vec::new();
+    let mut delete_and_store = async |id: u32| {
+        world.server.sql("shop", &format!("delete from orders where id = {id}"));
+        moments.push((world.now(), world.data()));
+        world.log().await.unwrap()
+    };
+    let first = delete_and_store(1).await;
+    world.server.stop("immediate");
+    shell(&format!("rm -rf /data/snapshot; cp -a {LIVE} /data/snapshot"), "").unwrap();
+    world.server.start(LIVE);
+    delete_and_store(2).await;
+    world.server.stop("immediate");
+    shell(&format!("rm -r {LIVE}; mv /data/snapshot {LIVE}"), "").unwrap();
+    world.server.start_as_standby_and_promote();
+    let last = delete_and_store(3).await;
+    assert_eq!((last.mark.segment, last.mark.lineage.timeline, &last.history), (first.mark.segment, 2, &first.history));
+    let tomorrow = world.now() + SignedDuration::from_hours(24);
+    archiver::merge(&world.repository, &world.archive().await.merges(INSTALLATION, tomorrow)).await.unwrap();
+    for (moment, data) in moments {
+        assert_eq!(world.restored(moment).await, data);
+    }
+}
+
+#[tokio::test]
+#[ignore = "it needs PostgreSQL: make histories"]
+async fn a_volume_from_a_snapshot_that_has_other_records_in_the_open_segment_is_neither_rescued_nor_continued() {
+    let world = with_shop(16);
+    world.base().await;
+    world.server.stop("fast");
+    shell(&format!("rm -rf /data/snapshot; cp -a {LIVE} /data/snapshot"), "").unwrap();
+    world.server.start(LIVE);
+    world.server.sql("shop", "delete from orders where id = 1");
+    let first = world.log().await.unwrap();
+    world.server.stop("fast");
+    shell(&format!("rm -r {LIVE}; mv /data/snapshot {LIVE}"), "").unwrap();
+    world.server.start(LIVE);
+    world.server.sql("shop", "delete from orders where id > 1");
+    assert!(world.rescue().await.unwrap_err().to_string().contains("a gap or damage"));
+    assert_eq!(world.archive().await.with_rescued_logs().latest(""), Ok(first.mark.time));
+    world.server.start(LIVE);
+    let second = world.log().await.unwrap();
+    assert!(second.mark.segment == first.mark.segment && second.history != first.history, "{first:?}\n{second:?}");
+}
+
+#[tokio::test]
+#[ignore = "it needs PostgreSQL: make histories"]
 async fn a_replay_that_the_archive_makes_fail_says_so_and_leaves_the_volume_empty() {
     let world = with_shop(1);
     world

@@ -131,7 +131,7 @@ impl Shell for Volume {
         vec![RESTORED]
     }
 
-    async fn start(&self, words: Vec<String>, _: bool) -> Result<Upload, Failure> {
+    async fn start(&self, words: Vec<String>, _: Option<u64>) -> Result<Upload, Failure> {
         let mut command = Command::new(&words[0]);
         command.args(&words[1..]).env("PGDATA", RESTORED).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = command.spawn()?;

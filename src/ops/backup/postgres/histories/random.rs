@@ -65,6 +65,7 @@ impl Administrator {
             81..83 => self.base_backup().await,
             83..86 => self.lose_control_file(&fill).await,
             86..89 => self.lose_snapshot().await,
+            89..93 => self.runs_in_one_segment(&table).await,
             _ => self.log_run().await,
         }
     }
@@ -112,6 +113,17 @@ impl Administrator {
         "damaged control file"
     }
 
+    /// A quiet server stays in its segment, however often that is stored. The moments between the runs are restored.
+    async fn runs_in_one_segment(&mut self, table: &str) -> &'static str {
+        self.log_run().await;
+        for _ in 0..2 {
+            drop(self.world.server.try_sql("postgres", &format!("insert into {table} (id) values (0)")));
+            self.moments.insert(self.world.now(), (self.world.data(), "run in the same segment"));
+            self.log_run().await;
+        }
+        "runs in one segment"
+    }
+
     /// A run comes first, so that no moment depends on log that only the volume has.
     async fn lose_snapshot(&mut self) -> &'static str {
         self.log_run().await;
@@ -140,7 +152,10 @@ impl Administrator {
         } else {
             server.start(LIVE);
         }
-        server.sql("postgres", &"select pg_current_xact_id(); select pg_switch_wal();".repeat(self.random.usize(..12)));
+        // It may stay in the segment that the archive ends in, and pass the stored position there.
+        let advance =
+            self.random.choice(["select pg_switch_wal();", "create table filler (note text); drop table filler;"]).unwrap();
+        server.sql("postgres", &format!("select pg_current_xact_id(); {advance}").repeat(self.random.usize(..12)));
         if is_promoted { "failover with a loss" } else { "volume put back" }
     }
 

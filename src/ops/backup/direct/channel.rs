@@ -28,12 +28,15 @@ use crate::plumbing::failure::Failure;
 const NAME: &str = "restore.invalid";
 /// How long a connection and its handshake may take. A NetworkPolicy drops packets without an answer.
 const CONNECT: Duration = Duration::from_secs(5);
-/// The most handshakes at a time, so that strangers cannot use up the sender's files.
+/// The most handshakes at a time, so that strangers cannot use up the listener's files.
 const HANDSHAKES: usize = 16;
-/// The first byte after the handshake. The sender writes it when it has accepted the receiver, and will no longer turn to exec.
+/// The first byte after the handshake. The listener writes it when it has accepted the pod, and will no longer turn to exec.
 const BEGIN: u8 = 1;
-/// With these probes, the receiver notices after about a minute that the sender's node is gone.
+/// With these probes, each end notices after about a minute that the other one is gone.
 const KEEPALIVE: TcpKeepalive = TcpKeepalive::new().with_time(Duration::from_secs(15)).with_interval(Duration::from_secs(5));
+
+/// The connection at the end that has listened.
+pub(in crate::ops::backup) type Accepted = server::TlsStream<BufReader<TcpStream>>;
 
 /// The key and the certificate of one end.
 pub(super) struct Identity {
@@ -52,9 +55,9 @@ impl Identity {
         BASE64_STANDARD.encode(&self.certificate)
     }
 
-    /// Waits for the receiver with this certificate. Any other client gets nothing, and does not keep it from connecting.
-    pub(super) async fn accept(self, receiver: &str, listener: &TcpListener) -> Result<server::TlsStream<TcpStream>, Failure> {
-        let verifier = WebPkiClientVerifier::builder_with_provider(only(receiver)?, provider()).build()?;
+    /// Waits for the pod with this certificate. Any other client gets nothing, and does not keep it from connecting.
+    pub(super) async fn accept(self, pod: &str, listener: &TcpListener) -> Result<Accepted, Failure> {
+        let verifier = WebPkiClientVerifier::builder_with_provider(only(pod)?, provider()).build()?;
         let config = ServerConfig::builder_with_provider(provider()).with_protocol_versions(&[&TLS13])?;
         let mut config = config.with_client_cert_verifier(verifier).with_single_cert(vec![self.certificate], self.key)?;
         config.send_tls13_tickets = 0;
@@ -63,6 +66,8 @@ impl Identity {
             tokio::select! {
                 accepted = listener.accept(), if handshakes.len() < HANDSHAKES => {
                     let (socket, _) = accepted.map_err(|error| format!("no connection can be accepted: {error}"))?;
+                    drop(SockRef::from(&socket).set_tcp_keepalive(&KEEPALIVE));
+                    let socket = BufReader::with_capacity(BUFFER, socket);
                     handshakes.push(timeout(CONNECT, acceptor.accept_with(socket, |tls| tls.set_buffer_limit(Some(BUFFER)))));
                 }
                 Some(ended) = handshakes.next() => if let Ok(Ok(connection)) = ended {
@@ -75,19 +80,19 @@ impl Identity {
         Ok(connection)
     }
 
-    /// Connects to the sender with this certificate. Reading fails if the data was changed, or ends before the sender has closed it.
+    /// Connects to the listener with this certificate. At both ends, reading fails if the data was changed, or ends before it was closed.
     pub(super) async fn connect(
         self,
-        sender: &str,
+        listener: &str,
         address: SocketAddr,
     ) -> Result<client::TlsStream<BufReader<TcpStream>>, Failure> {
         let config = ClientConfig::builder_with_provider(provider()).with_protocol_versions(&[&TLS13])?;
-        let config = config.with_root_certificates(only(sender)?).with_client_auth_cert(vec![self.certificate], self.key)?;
+        let config = config.with_root_certificates(only(listener)?).with_client_auth_cert(vec![self.certificate], self.key)?;
         let (connector, name) = (TlsConnector::from(Arc::new(config)), ServerName::try_from(NAME)?);
         let handshake = async {
             let socket = TcpStream::connect(address).await?;
             SockRef::from(&socket).set_tcp_keepalive(&KEEPALIVE)?;
-            connector.connect(name, BufReader::with_capacity(BUFFER, socket)).await
+            connector.connect_with(name, BufReader::with_capacity(BUFFER, socket), |tls| tls.set_buffer_limit(Some(BUFFER))).await
         };
         let connect = async {
             let mut connection = timeout(CONNECT, handshake).await.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;

@@ -1,4 +1,4 @@
-//! `guardian backup receive`, which runs in the pod of a restore.
+//! `guardian backup receive`, which runs in the pod of a restore or a proof.
 
 use std::net::SocketAddr;
 use std::process::Stdio;
