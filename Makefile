@@ -186,7 +186,7 @@ bench-failover: build ## A primary is lost, guarded and with Patroni and Sentine
 	@GUARDIAN=$(bin)/debug/guardian benches/failover/run.sh $(SYSTEMS)
 
 bench-point-in-time: ## A base backup and its restore beside pgBackRest, on our own cluster: make bench-point-in-time SIZES=500 ROUNDS=3
-bench-quiet-week: ## A restore across the 2,520 segments of a quiet week, on our own cluster: make bench-quiet-week DAYS=1
+bench-quiet-week: ## A restore across the log of a quiet week, and the cost of storing the log, on our own cluster: make bench-quiet-week DAYS=1
 bench-backup-load: ## The latency of other requests and of the webhook during a base backup, on our own cluster
 bench-migration: ## The pause of a major upgrade beside a dump and load by hand, on the cluster of KUBECONFIG: make bench-migration SIZES=100 ROUNDS=1
 bench-point-in-time bench-quiet-week bench-backup-load bench-migration:

@@ -1,15 +1,17 @@
 #!/bin/bash
 # Compares a base backup and its restore with pgBackRest, on the cluster of KUBECONFIG, whose nodes must be on this machine.
 #
-# The guardian reads a pod through the API server, and restores into another pod. pgBackRest has one process, and reads a server on this
-# machine that has the same data. Both compress with zstd, encrypt, and write to a new repository on the local disk. They take turns.
+# The guardian reads a pod, and restores into another one. pgBackRest reads a server on this machine that has the same data. Both compress
+# with zstd, encrypt, and write to a new repository on the local disk. They take turns, and have all processors, except in the row "one CPU",
+# in which the command and restic share one, as in a Job with the default limits. pgBackRest has one process, or two and the level 1 if it is
+# "tuned". The row "again" is a second base backup into the same repository, after a hundredth of the rows at the end of each table have changed.
 #
 #   GUARDIAN  the command line tool, a release build
 #   SIZES     sizes of the databases in MB (default: 500 5000)
 #   ROUNDS    backups for each size and tool (default: 5)
 #   RESTORES  restores of each backup (default: 1)
 #
-# It needs root, restic, GNU time, and Debian's pgbackrest and postgresql-15. It prints a Markdown table with the median and the range.
+# It needs root, the restic of e2e/restic/install.sh, GNU time, and Debian's pgbackrest and postgresql-15. It prints a Markdown table with the median and the range.
 # Memory is the peak resident set size of the largest process on this machine. A second table has the median CPU time of each part, and
 # the bytes that the API server has read meanwhile, including those of its other clients and of etcd.
 set -euo pipefail
@@ -71,14 +73,28 @@ measure() {
     awk '{ print $1, $2 / 1024, $3 + $4, $8 - $5, $9 - $6 - ($8 - $5) - $3 - $4, $10 - $7 }' >> "$work/results-$size-$1"
 }
 
-back_up() {
-  rm -rf "$RESTIC_REPOSITORY" "$work/pgbackrest"
-  restic init --quiet > /dev/null
-  measure guardian-backup "$guardian" backup base -n "$ns" postgres
+with_pgbackrest() { # name, options...
+  rm -rf "$work/pgbackrest"
   "${as_postgres[@]}" pgbackrest --stanza=bench stanza-create
   touch "$work/on"
-  measure pgBackRest-backup "${as_postgres[@]}" pgbackrest --stanza=bench --type=full backup
+  measure "$1" "${as_postgres[@]}" pgbackrest --stanza=bench --type=full "${@:2}" backup
   rm "$work/on"
+}
+
+with_guardian() { # name, launcher...
+  rm -rf "$RESTIC_REPOSITORY"
+  restic init --quiet > /dev/null
+  measure "$1" "${@:2}" "$guardian" backup base -n "$ns" postgres
+}
+
+back_up() {
+  with_guardian one-CPU-backup taskset --cpu-list 0
+  with_pgbackrest tuned-backup --process-max=2 --compress-level=1
+  with_guardian guardian-backup
+  with_pgbackrest pgBackRest-backup
+  sql <<< "select format('update %I set n = n + 1 where n > 96000', tablename) from pg_tables where schemaname = 'public' \\gexec
+    checkpoint" > /dev/null
+  measure again-backup "$guardian" backup base -n "$ns" postgres
 }
 
 restore() {
@@ -118,6 +134,9 @@ for size in $sizes; do
     for step in backup restore; do
       echo "| $size | $tool | $step |$(for column in 3 4 5 6; do summary $tool-$step $column | awk '{ printf " %s |", $1 }'; done)" >> "$work/parts"
     done
+  done
+  for row in 'guardian, one CPU:one-CPU' 'guardian, again:again' 'pgBackRest, tuned:tuned'; do
+    echo "| $size | ${row%:*} | $(summary "${row#*:}-backup" 1) | $(summary "${row#*:}-backup" 2) | | |"
   done
 done
 printf '\n| MB | tool | step | CPU of the command, s | of API server, kubelets and runtimes | of pods and the rest | MB through the API server |\n'
