@@ -38,7 +38,7 @@ pub(super) fn network_policy(source: &Source, request: &Request<'_>, cluster: &C
     if rules.may_call_api_server && source.of_kind::<RoleBinding>().next().is_some() {
         egress.extend(cluster.api_servers.iter().map(to_api_server));
     }
-    if request.purpose == Purpose::Proof {
+    if request.purpose == Purpose::Proof && matches!(request.destination, Destination::Namespace(_)) {
         egress.push(to_jobs());
     }
     let guardian = json!({"namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": request.installation}}});

@@ -55,7 +55,7 @@ async fn until_program_is_gone(ns: &Namespace, pod: &str) -> Outcome {
 async fn dumps(bucket: &Bucket<'_>, ns: &Namespace) -> Outcome {
     let create = format!("guardian backup create -n {} {SET}", ns.name);
     let kill = async {
-        let is_dumping = "select count(*) from pg_stat_activity where query like 'COPY public.bulk%'";
+        let is_dumping = "select count(*) from pg_stat_activity where query like 'COPY%bulk%'";
         until_sql(ns, FIRST, is_dumping, "1").await?;
         ns.kubectl.exec(FIRST, &["sh", "-c", &format!("kill -9 $({PROGRAM})")]).await
     };
