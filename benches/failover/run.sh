@@ -13,7 +13,7 @@
 # These are trials for a short AFTER, which should cause no failover. Each runs only if INCIDENTS names it:
 #   stall   the network of its node is gone for STALL (3) seconds, five times
 #   busy    40 sessions compute in the primary for 40 s. Its container requests no CPU
-#   slow    the API server stands still for 8 s, four times
+#   slow    the API server stands still for SLOW (5) seconds, four times. From 6 s on, our cluster's nodes and pods would no longer count as ready
 # Each round has new databases, whose primaries are on node 1. Except in `leader`, no pod of the guardian is there.
 # A client on node 0 begins to write a new number every EVERY (0.2) seconds.
 # It waits for no earlier attempt, because the timeout of 2 s would then add up to 2 s to a pause.
@@ -172,7 +172,7 @@ compute() {
 }
 busy() { each compute; }
 signal_api_server() { e2e/cluster/node-exec.sh 0 sh -c "kill -$1 \$(pidof kube-apiserver)"; }
-slow() { for _ in 1 2 3 4; do signal_api_server STOP; sleep 8; signal_api_server CONT; sleep 4; done; }
+slow() { for _ in 1 2 3 4; do signal_api_server STOP; sleep "${SLOW:-5}"; signal_api_server CONT; sleep 4; done; }
 near() { client near node-1 1000000 "$(k get pod "$(set_of)-0" -o jsonpath='{.status.podIP}')"; within 60 writes near; }
 cut() {
   each near

@@ -4,7 +4,7 @@
 
 use std::path::Path;
 
-use guardian_objects::{Container, PodSpec, Resources, quantity};
+use guardian_objects::{Container, Mount, PodSpec, Resources, quantity};
 use serde_json::Value;
 
 /// Less data is not worth the program, which has to pass through the API server itself.
@@ -47,7 +47,7 @@ pub fn data_folders<'p>(pod: &'p PodSpec, container: &str) -> Vec<&'p str> {
     let is_persistent = |name: &str| {
         pod.volume(name).is_some_and(|volume| volume.persistent_volume_claim().is_some() || volume.ephemeral().is_some())
     };
-    pod.container(container).mounts().iter().filter(|mount| is_persistent(mount.volume())).map(|mount| mount.path()).collect()
+    pod.container(container).mounts().iter().filter(|mount| is_persistent(mount.volume())).map(Mount::path).collect()
 }
 
 /// Checks that a program of so many bytes can be stored in a folder of a container, and can run there.
