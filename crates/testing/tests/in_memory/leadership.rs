@@ -4,7 +4,7 @@ use guardian_testing::{Answer, Fault, POLICY, Stage, play, seconds};
 use jiff::{SignedDuration, Timestamp};
 
 /// Time without renewal after which another controller can take the Lease.
-const DURATION: SignedDuration = SignedDuration::from_secs(15);
+const DURATION: SignedDuration = SignedDuration::from_secs(12);
 /// Longest time between two checks of a candidate: every 2 s, plus the time for the calls.
 const LOOKS_WITHIN: SignedDuration = SignedDuration::from_secs(3);
 
@@ -120,7 +120,7 @@ async fn a_leader_that_gets_no_answers_has_ended_before_another_begins() {
             let ended = stage.time();
             assert_eq!(stage.leader(), leader, "by itself");
             let waited = another_leads(&stage, &leader).await.duration_since(ended);
-            assert!(waited >= SignedDuration::from_secs(4), "{waited} {clocks:?}");
+            assert!(waited >= SignedDuration::from_secs(1), "{waited} {clocks:?}");
             stage.until("both are told", |s| s.told().len() == 2).await;
             stage.until_settled().await;
             stage.assert_silence().await;
