@@ -14,7 +14,7 @@ restic init --quiet > /dev/null
 kubectl create namespace "$ns" > /dev/null
 "$guardian" enable "$ns" > /dev/null
 kubectl -n "$ns" apply -f examples/postgres-basic/policy.yaml > /dev/null
-sed 's/memory: 192Mi/memory: 1Gi/; s/storage: 2Gi/storage: 20Gi/' examples/postgres-basic/statefulset.yaml | kubectl -n "$ns" apply -f - > /dev/null
+sed "s/memory: 192Mi/${limits:-memory: 1Gi}/; s/storage: 2Gi/storage: 20Gi/" examples/postgres-basic/statefulset.yaml | kubectl -n "$ns" apply -f - > /dev/null
 kubectl -n "$ns" rollout status statefulset postgres --timeout=180s > /dev/null
 
 sql() { kubectl -n "$ns" exec -i postgres-0 -c postgres -- psql -U shop -d postgres -qAt -v ON_ERROR_STOP=1 "$@"; }

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Measures what a base backup does to other requests, on the cluster of KUBECONFIG, whose nodes must be on this machine.
+# Measures what a base backup through the API server does to other requests, on the cluster of KUBECONFIG, whose nodes must be on this machine.
 #
 # Two clients each send up to ten requests per second: one reads a ConfigMap, and one changes the StatefulSet's pod template as a dry run, which
 # calls both webhooks. The peer is the same cluster without a backup. For the slow bucket, restic's uploads are limited to 2 MiB/s.
@@ -12,6 +12,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 e2e/cluster/install.sh curl iproute2 procps >&2
+# A pod with so little storage gets no direct connection.
+limits='memory: 1Gi\n            ephemeral-storage: 100Mi'
 # shellcheck source=archived.sh
 . benches/archived.sh
 kubectl proxy --unix-socket "$work/api" > /dev/null &
