@@ -17,7 +17,7 @@ image() { # program, version, the system that has it in /bin
   local root=$T/$1-$2 file
   base "$root"
   install "$3/bin/$1" "$root/usr/bin/$1"
-  # Those of conda-forge need only the loader. That of Debian needs the C library of its own system.
+  # The programs of conda-forge need only the loader. Debian's restic also needs the C library of its own system.
   install -D /lib64/ld-linux-x86-64.so.2 "$root/lib64/ld-linux-x86-64.so.2"
   for file in lib64/ld-linux-x86-64.so.2 lib/x86_64-linux-gnu/libc.so.6; do
     [ ! -e "$3/lib/x86_64-linux-gnu/libc.so.6" ] || install -D "$3/lib/x86_64-linux-gnu/${file##*/}" "$root/$file"

@@ -36,8 +36,8 @@ COPY='copy (with head as materialized (select pg_read_binary_file(%1$L, 0, 10485
       case when at = 0 then data else pg_read_binary_file(%1$L, at, least(1048576, size - at), true) end as bytes
     from file, generate_series(0, size, 1048576) at) pieces) to stdout (format binary)'
 
-# The same for a segment, with its name, its size, and the number of bytes that are read. Zeros at the end of a piece are not sent.
-# Version 13 has no rtrim() for bytes.
+# This query copies a segment. Its arguments are the name, the size, and the number of bytes that are read.
+# It sends no zeros at the end of a piece. Version 13 has no rtrim() for bytes.
 # shellcheck disable=SC2016 # These are the placeholders of format().
 COPY_SEGMENT='copy (select %1$L, %2$L, least(1048576, %2$s - at)::text,
     substr(btrim($$\x01$$::bytea || bytes, $$\x00$$::bytea), 2)
