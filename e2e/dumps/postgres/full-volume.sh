@@ -393,8 +393,11 @@ archives_under_the_brake_without_beginning_a_segment() {
   for _ in 1 2 3 4; do marks+=$(archive archived mark | grep '^tail ')$'\n'; done
   prints '^4$' eval 'sort -u <<< "$marks" | grep -c tail'
   prints '^1$' eval 'cut -d : -f 1 <<< "$marks" | uniq | grep -c tail'
-  archive archived close_segment > /dev/null
-  archive archived close_segment > /dev/null
+  # The server begins the next segment only for a further record, so a mark follows each closing, as it does in a run.
+  for _ in 1 2; do
+    archive archived close_segment > /dev/null
+    archive archived mark > /dev/null
+  done
   fails_with 'no room for the next segment' archive archived close_segment
   is_read_only archived
 
