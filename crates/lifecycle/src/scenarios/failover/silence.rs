@@ -20,6 +20,8 @@ use crate::upkeep::roles;
 const HAND_OVER: SignedDuration = SignedDuration::from_secs(100);
 /// Longest pause before another failover, if the last one was aborted.
 const LONGEST_PAUSE: SignedDuration = SignedDuration::from_mins(2);
+/// That pause if the replicas could still reach the primary. Asking them again disturbs nothing, and an overloaded primary may die next.
+const LONGEST_PAUSE_AFTER_REFUSAL: SignedDuration = SignedDuration::from_secs(15);
 /// How long a replica may be away before that is reported: a restart takes less.
 const RESTART: SignedDuration = SignedDuration::from_secs(20);
 /// How much longer than its timeout a question to a pod on a lost node takes to fail.
@@ -53,7 +55,8 @@ pub(super) fn next(view: &View<'_>, rules: TakeOver<'_>) -> Option<Next> {
         Some(Next::Hold { until, reason: WaitReason::NoFailover, why })
     };
     if let Some(abort) = &outage.last_abort {
-        let pause = (abort.at.duration_since(since) / 2).min(LONGEST_PAUSE).max(signed(rules.after));
+        let longest = if abort.is_refusal { LONGEST_PAUSE_AFTER_REFUSAL } else { LONGEST_PAUSE };
+        let pause = (abort.at.duration_since(since) / 2).min(longest).max(signed(rules.after));
         if let Some(until) = view.waits_until(Some(later(abort.at, pause))) {
             return hold(Some(until), &format!("{}; the failover is retried automatically", abort.why));
         }

@@ -212,6 +212,17 @@ fn a_deletion_that_failed_is_requested_again_soon_at_first_and_then_once_a_secon
 }
 
 #[test]
+fn replicas_that_have_reached_a_silent_primary_for_long_are_still_asked_again_soon() {
+    let mut example = cluster(3, "after: 10s");
+    example.falls_silent(0);
+    for round in 0..30 {
+        assert!(example.after(15).iter().any(|run| run.starts_with("fence")), "round {round}");
+        example.end_all(&EXIT_1);
+        example.after(0);
+    }
+}
+
+#[test]
 fn a_killed_runner_shows_a_crash_before_the_kubelet_does_and_proves_nothing() {
     for (rules, fault, is_asked) in [
         ("recovery: 0s", Fault::Container, true),
