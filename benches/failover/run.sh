@@ -1,7 +1,8 @@
 #!/bin/bash
 # run.sh [SYSTEM[,SYSTEM...]...]: what a client sees when the primary is lost, on our own cluster. Systems that are joined by commas suffer the same fault at the
 # same time. By default they take turns, because they would compete for the processors, and for the one change a second that kube-proxy applies.
-# The guarded PostgreSQL waits AFTER (6s) for a silent primary. All others wait 20 s, which is the least that Patroni allows.
+# The guarded systems wait AFTER for a silent primary, by default as `guardian new` writes it: 6 s for PostgreSQL, and 10 s for Redis.
+# The others wait 20 s, which is the least that Patroni allows.
 # Neither PostgreSQL waits for a server that has crashed (`recovery`, `primary_start_timeout`).
 # Each line is the median of ROUNDS (5), with the lowest and the highest value. The INCIDENTS are:
 #   killed  the server is killed at each start
@@ -12,7 +13,7 @@
 #   drain   its node loses power just after an eviction of the primary was requested. It runs only if INCIDENTS names it
 # These are trials for a short AFTER, which should cause no failover. Each runs only if INCIDENTS names it:
 #   stall   the network of its node is gone for STALL (3) seconds, five times
-#   busy    40 sessions compute in the primary for 40 s. Its container requests no CPU
+#   busy    40 sessions compute in the primary for 40 s. In Redis, they also write, and each command takes 50 ms
 #   slow    the API server stands still for SLOW (5) seconds, four times. From 6 s on, our cluster's nodes and pods would no longer count as ready
 # Each round has new databases, whose primaries are on node 1. Except in `leader`, no pod of the guardian is there.
 # A client on node 0 begins to write a new number every EVERY (0.2) seconds.
@@ -74,7 +75,7 @@ would_be_guarded() { k apply --dry-run=server -f "$1" -o yaml | grep guardian-in
 first_pod() {
   kubectl create namespace "$prefix-$system" > /dev/null
   local example=examples/${system/redis/redis-failover} manifest=benches/failover/$system.yaml after=20s
-  [ "$system" != postgres ] || after=${AFTER:-6s}
+  case $system in postgres) after=${AFTER:-6s};; redis) after=${AFTER:-10s};; esac
   if [ -d "$example" ]; then
     "$guardian" enable "$prefix-$system" > /dev/null
     within 60 sh -c "'$guardian' explain --full -f $example/policy.yaml |
@@ -166,7 +167,12 @@ drain() { each evict; power; }
 stall() { for _ in 1 2 3 4 5; do e2e/cluster/node-freeze.sh 1; sleep "${STALL:-3}"; e2e/cluster/node-thaw.sh 1 > /dev/null; sleep 6; done; }
 compute() {
   local loop='do $$ begin loop end loop; end $$'
-  [ "$(set_of)" = postgres ] || { echo "$system has no trial with a busy primary" >&2; return 1; }
+  local script='local function now() local t = redis.call("time") return t[1] * 1e6 + t[2] end
+    local began = now() while now() < began + 50000 do end return redis.call("incr", "busy")'
+  if [ "$(set_of)" = redis-sts ]; then
+    k exec far -- sh -c 'for _ in $(seq 40); do timeout 40 redis-cli -h redis-primary -r -1 eval "$0" 0 & done; wait' "$script" > /dev/null 2>&1
+    return
+  fi
   k exec far -- env PGPASSWORD=change-me PGOPTIONS='-c statement_timeout=40s' \
     sh -c 'for _ in $(seq 40); do psql -h postgres-primary -U postgres -c "$0" & done; wait' "$loop" > /dev/null 2>&1
 }

@@ -1,11 +1,12 @@
 about: Redis with replicas, one of which takes over when the primary goes or is lost
 supports: Redis 7 or 8, or Valkey, and a failover
 notes: |
-  A replica takes over before the primary's pod goes, and after 30 s of silence; what no replica had is lost. The hooks find password and TLS in the pod.
+  A replica takes over before the primary's pod goes, and when the primary stays silent; what no replica had is lost. The hooks find password and TLS in the pod.
   Without `appendonly yes`, a crashed primary can come back with an old snapshot. With data, run `CONFIG SET appendonly yes` in each pod before you configure it.
   Without `min-replicas-to-write 1`, no pod takes over from a primary on a lost node.
 level: full
 sameDatabaseAs: redis-basic
+failsOverAfter: 10s
 manifest:
   name: redis-policy
   statefulSet: redis-sts

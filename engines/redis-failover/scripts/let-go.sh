@@ -19,6 +19,19 @@ is_long_cut_off() {
     $2 ~ own && $3 ~ other && $4 == "01" && $7 !~ /^0*[0-4]$/ { found = 1 } END { exit !found }'
 }
 
+# An overloaded primary can take seconds to answer, but its writes still arrive. Its pings of 14 bytes each do not count, because a primary
+# that serves nobody sends those too.
+sends_writes() {
+  [ "$(field master_link_status "$info")" = up ] && [ "$(field master_last_io_seconds_ago "$info")" -lt 5 ] || return 1
+  only_pings=$(($(field slave_repl_offset "$info") + 7 * 14))
+  for _ in 1 2 3 4 5; do
+    sleep 1
+    info=$(cli info)
+    if [ "$(field slave_repl_offset "$info")" -gt $only_pings ]; then return 0; fi
+  done
+  return 1
+}
+
 # A primary that has lost its volume may have started again. Its `join` has made it a replica without data, which cannot resume.
 is_empty_replica() {
   named=$(cli_on "$1" hget guardian primary 2> /dev/null) && [ -z "$named" ] && [ "$(cli_on "$1" role | head -n 1)" = slave ]
@@ -39,6 +52,7 @@ for address in $addresses; do
   case $(timeout 1 $REDIS_CLI -h "$address" ping 2> /dev/null) in "" | LOADING*) ;; *) is_empty_replica "$address" || fail "$GUARDIAN_ABOUT answers";; esac
 done
 info=$(cli info)
+if sends_writes; then fail "$GUARDIAN_ABOUT still sends its writes to this replica"; fi
 if is_promoted "$info" || [ "$(field role "$info")/$(cli hget guardian primary)" = "master/$GUARDIAN_POD" ]; then fail "this pod is a primary"; fi
 if [ "$GUARDIAN_REASON" = NodeLost ]; then require_replicas; fi
 # This pod stays a replica, of a port at which nothing listens.

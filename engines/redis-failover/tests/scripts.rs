@@ -223,6 +223,21 @@ fn a_replica_goes_on_following_a_primary_that_may_accept_writes() {
 }
 
 #[test]
+fn a_primary_that_is_too_busy_to_answer_stays_as_long_as_its_writes_arrive() {
+    let offset = fact(1, "offset");
+    for (silent, bytes_each_second, stays) in [(0, 100, true), (4, 30, true), (0, 14, false), (4, 0, false), (5, 100, false)] {
+        let second_passes = format!("read -r offset < {offset}; echo $((offset + {bytes_each_second})) > {offset}");
+        let servers = fence(POLICY).master(0, 0, 1).replica(1, 0, 1).file(&fact(0, "overloaded"), "").file(&offset, "42\n");
+        let done = servers.env("SILENT_FOR", &silent.to_string()).stub("sleep", &second_passes).run();
+        if stays {
+            done.fails().says("still sends its writes").keeps(&fact(1, "master"));
+        } else {
+            done.succeeds().has(&fact(1, "master"), "127.0.0.1");
+        }
+    }
+}
+
+#[test]
 fn only_the_proof_of_a_fenced_replica_does_not_try_the_primary_again() {
     let fenced = || fence(POLICY).master(0, 0, 1).replica(1, 0, 1).file(&fact(1, "master"), "127.0.0.1");
     fenced().run().succeeds().never_calls("10.0.0.0").calls("sleep 5");

@@ -8,6 +8,7 @@
 # `heartbeat` has the time, the replication id and the offset that the write check has left in the hash.
 # With NEEDS_REPLICA, a master without replicas refuses writes, except while min-replicas-to-write is set to 0.
 # With the file `saves-in-background`, one SAVE is refused. With `cannot-save`, each one fails.
+# With the file `overloaded`, PING gets no answer.
 # A FAILOVER does not end while the file /tmp/servers/unacknowledged exists.
 servers=/tmp/servers pod=$GUARDIAN_POD
 if [ "${1:-}" = -e ]; then shift; fi
@@ -78,7 +79,7 @@ case $* in
 esac
 case $* in
   --pipe) if grep -q '^replconf getack'; then rm -f "$servers/unacknowledged"; fi;;
-  ping) echo PONG;;
+  ping) [ -e overloaded ] || echo PONG;;
   save)
     if [ -e saves-in-background ]; then rm saves-in-background; echo 'ERR Background save already in progress' >&2; exit 1; fi
     if [ -e cannot-save ]; then echo ERR >&2; exit 1; fi
