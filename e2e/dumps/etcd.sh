@@ -110,6 +110,22 @@ check_released_version() {
   rm image/bin/sh
 }
 
+# With more than 10,000 keys, the dump reads bounded ranges. The released script always reads to the last key.
+check_many_keys() {
+  install many new-secret --max-txn-ops 30000
+  {
+    echo
+    printf 'put "%s" "1"\n' /a/{1..11000} /a/1{'\x7f','\x7f1','\xff','ö','\"','\\','~',' '} '/a\x7f' '\x7f' '\xff'{1..10300} /{b,c}
+    printf '\n\n'
+  } | ask many txn > /dev/null
+  task many dump > many-keys
+  [ "$(grep -c '^put' many-keys)" = 21312 ] || die "the dump has $(grep -c '^put' many-keys) keys"
+  ln -s /shell/busybox image/bin/sh
+  released many dump | cmp - many-keys
+  rm image/bin/sh
+  stop_pod many
+}
+
 check_replacing() {
   { echo; printf 'put "extra-%s" "1"\n' {1..120}; printf 'put " " "changed"\n\n\n'; } | ask restored txn > /dev/null
   put_leased_key restored
@@ -174,6 +190,7 @@ check_unreadable_keys() {
 more_checks() {
   check_inventory
   check_released_version
+  check_many_keys
   check_replacing
   check_early_application
   check_limits_of_the_server

@@ -29,15 +29,26 @@ print_transactions() {
     }'
 }
 
-# apply_requests ONLY_NEW. dd takes exactly one transaction from the pipe, which `head` would not.
+commit_transaction() {
+  result=$(printf '%s\n\n\n' "$1" | ask txn 2>&1) || fail_load "etcd has rejected a transaction ($(reason "$result"))"
+  case $result in *SUCCESS*) ;; *) fail_load "an application has written one of its keys to etcd meanwhile";; esac
+}
+
+await_earlier_transaction() { [ -z "$earlier" ] || wait "$earlier" || { wait; exit 1; }; }
+
+# apply_requests ONLY_NEW. dd takes exactly one transaction from the pipe, which `head` would not. etcdctl takes longer to parse a transaction
+# than etcd to commit it, so two run at a time. No key is in both.
 apply_requests() {
   print_transactions "$1" | {
-    while read -r size; do
-      [ "$size" != end ] || exit 0
-      result=$(dd bs="$size" count=1 iflag=fullblock 2> /dev/null | ask txn 2>&1) || fail_load "etcd has rejected a transaction ($(reason "$result"))"
-      case $result in *SUCCESS*) ;; *) fail_load "an application has written one of its keys to etcd meanwhile";; esac
+    earlier=''
+    while read -r size && [ "$size" != end ]; do
+      transaction=$(dd bs="$size" count=1 iflag=fullblock 2> /dev/null)
+      commit_transaction "$transaction" &
+      await_earlier_transaction
+      earlier=$!
     done
-    fail_load "it is truncated or damaged"
+    await_earlier_transaction
+    [ "$size" = end ] || fail_load "it is truncated or damaged"
   }
 }
 
