@@ -93,16 +93,16 @@ local function inspect(key)
   return size, kind, not REWRITABLE[kind] or kind == "stream" and size > large and has_pending_deleted_message(key)
 end'
 
-# Returns the bytes of one database, and then lines that begin with `warning` or `error`.
+# Returns the bytes of one database, those of its largest key, and then lines that begin with `warning` or `error`.
 LUA_SURVEY='
-local findings, bytes, cursor = {}, 0, "0"
+local findings, bytes, most, cursor = {}, 0, 0, "0"
 local function note(level, text, key) findings[#findings + 1] = level .. " " .. text:format((key:sub(1, 200):gsub("%c", " "))) end
 repeat
   local page = redis.call("scan", cursor, "count", 1000)
   cursor = page[1]
   for _, key in ipairs(page[2]) do
     local size, kind, needs_restore = inspect(key)
-    bytes = bytes + size
+    bytes, most = bytes + size, math.max(most, size)
     if kind == "string" and size > bulk_limit and redis.call("strlen", key) > bulk_limit then
       note("error", "the key %s is larger than the proto-max-bulk-len of this server", key)
     elseif needs_restore and size > largest and kind == "stream" then
@@ -114,17 +114,21 @@ repeat
     end
   end
 until cursor == "0"
-return {bytes, findings}'
+return {bytes, most, findings}'
 
 # Removes about 2 MiB of keys from the cursor ARGV[4] on. Returns a line with the next cursor or `end`, and then their commands.
 LUA_EXPORT='
 local output, bytes, cursor, option = {""}, 0, ARGV[4], ARGV[5]
+local has_large_keys = ARGV[6] == "true"
 local function export(key)
-  local size, kind, needs_restore = inspect(key)
-  -- The fields of an application are added to the hash that names the primary.
-  if key == "guardian" and kind == "hash" then return end
-  if size == 0 or size > (needs_restore and largest or large) then return end
+  if has_large_keys or key == "guardian" then
+    local size, kind, needs_restore = inspect(key)
+    -- The fields of an application are added to the hash that names the primary.
+    if key == "guardian" and kind == "hash" then return end
+    if size > (needs_restore and largest or large) then return end
+  end
   local value, expiry = redis.call("dump", key), redis.call("pexpiretime", key)
+  if not value then return end
   if #value > bulk_limit then error("the key " .. key .. " is larger than the proto-max-bulk-len of this server") end
   -- The numbers of Lua round a time that is millions of years ahead, and it must not overflow.
   expiry = string.format("%.0f", math.min(math.max(expiry, 0), 2 ^ 63 - 1024))
@@ -155,18 +159,19 @@ find_size_limits() {
   [ "$large" -le "$bulk_limit" ] || large=$((bulk_limit / 2))
 }
 
-# Sets `dump_bytes` to the memory that the keys of `numbers` take, and ends the load if one of them cannot be restored.
+# Sets `has_large_keys`, and `dump_bytes` to the memory that the keys of `numbers` take. It ends the load if one of them cannot be restored.
 survey_keys() {
-  dump_bytes=0
+  dump_bytes=0 has_large_keys=false
   for number in $numbers; do
     converter -n "$number" eval "$LUA_PLAN$LUA_SURVEY" 0 "$large" "$largest" "$bulk_limit" > "$work/survey"
     {
-      read -r bytes
+      read -r bytes && read -r largest_key
       while read -r level text; do
         case $level in warning) warn "$text It is in database $number.";; error) give_up "in database $number, $text";; esac
       done
     } < "$work/survey"
     dump_bytes=$((dump_bytes + bytes))
+    [ "$largest_key" -le "$large" ] || has_large_keys=true
   done
 }
 
@@ -174,12 +179,14 @@ survey_keys() {
 export_small_keys() {
   batches=0 option=''
   if may_replace; then option=replace; fi
+  # Compressing the values takes longer than anything else here. Without it, these files and the append-only file need more room.
+  if ! $has_large_keys && [ "$(free_kilobytes)" -gt $((dump_bytes / 256)) ]; then converter config set rdbcompression no > /dev/null; fi
   for number in $numbers; do
     cursor=0
     until [ "$cursor" = end ]; do
       batches=$((batches + 1))
       {
-        echo "$number" && converter -n "$number" -d '' eval "$LUA_PLAN$LUA_EXPORT" 0 "$large" "$largest" "$bulk_limit" "$cursor" "$option"
+        echo "$number" && converter -n "$number" -d '' eval "$LUA_PLAN$LUA_EXPORT" 0 "$large" "$largest" "$bulk_limit" "$cursor" "$option" "$has_large_keys"
       } > "$work/keys.$batches" 2> "$work/log" || give_up "database $number cannot be converted: $(why_not_written)"
       # The client does not report a failed write, so the end of the last command has to be there.
       tail -c 12 "$work/keys.$batches" | grep -Eq '^(ABSTTL|REPLACE|end)' || give_up "database $number cannot be converted: $DATA_FOLDER is full"
