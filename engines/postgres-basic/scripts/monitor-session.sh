@@ -18,6 +18,7 @@ connect() {
   query "$(quiet_statement); select has_table_privilege('pg_authid', 'select')"
   if [ "$result" = t ]; then accounts=pg_authid; else accounts=pg_roles; fi
   measure_volume "$data_directory/pg_wal/" || exit 0
+  if [ "$(stat -c %d "$data_directory/")" = "$(stat -c %d "$data_directory/pg_wal/")" ]; then has_one_volume=true; else has_one_volume=false; fi
   prepare shortages "select count(*) from ($(shortages_query)) findings"
   prepare timeline "$TIMELINE"
   prepare replication 'select pg_is_in_recovery(), count(*) from pg_stat_get_wal_senders()'
@@ -38,26 +39,42 @@ connect() {
 }
 
 # A smart shutdown waits for all sessions, and a session goes on answering while the postmaster is stopped or dead.
+# The shell reads byte by byte, and the file `status` has the state nearer to its beginning than `stat` has the end of its line.
 postmaster_accepts() {
   { read -r _pid; for _ in 2 3 4 5 6 7 8; do read -r _status; done; } < "$data_directory/postmaster.pid" || return 1
-  read -r _ _ _state _ < "/proc/$_pid/stat" || return 1
+  while read -r _field _state _ && [ "$_field" != State: ]; do :; done < "/proc/$_pid/status" || return 1
   case $_status/$_state in ready/[RSD]) ;; *) return 1;; esac
 }
 
 watch() {
   [ "$clock" != "${watched:-}" ] || return 0
+  if is_due session 3; then is_session_due=true; else is_session_due=false; fi
+  [ -n "$check" ] || $is_session_due || return 0
   watched=$clock
   postmaster_accepts || return 1
-  if is_due session 3; then query 'execute login'; [ "$result" = "$first_login" ] || return 1; fi
+  if $is_session_due; then query 'execute login'; [ "$result" = "$first_login" ] || return 1; fi
   ! is_due login 120 || sql 'select 1' > /dev/null
 }
+
+# Sets `volume_mib` and `free_mib` for the volume of the WAL. A measurement starts a process, so the checks of the same second share one.
+measure_wal_volume() {
+  if [ "$clock" != "${measured:-}" ]; then
+    measure_volume "$data_directory/pg_wal/" || return 1
+    measured=$clock wal_volume_mib=$volume_mib wal_free_mib=$free_mib
+  fi
+  volume_mib=$wal_volume_mib free_mib=$wal_free_mib
+}
+
+measure_data_volume() { if $has_one_volume; then measure_wal_volume; else measure_volume "$data_directory"; fi; }
+
+has_room_for_data() { measure_data_volume && [ "$free_mib" -ge 1 ]; }
 
 # Without the verifiers, only a login shows that a password has changed. A finding about collations has to be checked again, too.
 answer_inspect() {
   query 'execute shortages'
   if [ "$result" = 0 ] && ! has_archive_backlog && ! is_braked && [ "$accounts" = pg_authid ] && read -r _ _ _changed < "${GUARDIAN_DIR:-/guardian}/collations" && [ -z "$_changed" ]; then
     query 'execute accounts'
-    if measure_volume "$data_directory" && is_nearly_full; then result="$result $((free_mib * 50 / volume_mib))"; fi
+    if measure_data_volume && is_nearly_full; then result="$result $((free_mib * 50 / volume_mib))"; fi
     [ -s "${GUARDIAN_DIR:-/guardian}/no-orphans" ] || result="$result $((free_mib >> 4))"
     reply_state "$result"
   else
@@ -67,7 +84,7 @@ answer_inspect() {
 
 # With this much free space, reserve.sh has nothing to do, unless a reserve has come to fit, or the role or the standbys have changed.
 answer_reserve() {
-  if measure_volume "$data_directory/pg_wal/" && [ "$free_mib" -gt "$ample_mib" ] && ! is_braked; then
+  if measure_wal_volume && [ "$free_mib" -gt "$ample_mib" ] && ! is_braked; then
     query 'execute replication'
     reply_state "$result $((free_mib * 100 / volume_mib))"
   else

@@ -8,7 +8,7 @@ set -eu
 . ./monitor-session.sh
 
 accepts_writes() {
-  has_free_space "$data_directory" || return 1
+  has_room_for_data || return 1
   query 'execute obstacle'
   if [ "$result" = standby ]; then
     query "select ($WAL_SENDER)"

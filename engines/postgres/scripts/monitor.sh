@@ -10,7 +10,7 @@ set -eu
 
 # It does what writes.sh does. A login through the Service takes more CPU than all other checks together, so it is tried less often.
 accepts_writes() {
-  [ ! -e /guardian/successor ] && has_free_space "$PGDATA" || return 1
+  [ ! -e /guardian/successor ] && has_room_for_data || return 1
   if is_due service 20; then
     if service_leads_to_standby; then exit 0; fi
     # This session must not hide from a failover that the server refuses all new ones.

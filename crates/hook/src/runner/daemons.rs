@@ -22,11 +22,13 @@ use rustix::stdio::{dup2_stderr, dup2_stdin, dup2_stdout};
 use super::clock::timespec;
 use super::fork::{Forked, split};
 use super::proc::{self, FLAGS, SESSION};
-use super::process::{TICK_MS, end_with, has_children, is_orphaned};
+use super::process::{end_with, has_children, is_orphaned};
 use super::signals::{catch_signals, take_termination};
 
 /// Flag of a process that is ending (`PF_EXITING`).
 const EXITING: u64 = 4;
+/// A signal interrupts the wait for the worker. One that arrives just before that wait is noticed after this many milliseconds.
+const MISSED_SIGNAL_MS: u64 = 5_000;
 
 /// Tells the daemons among the processes that a command has left behind.
 pub(super) struct Daemons {
@@ -125,11 +127,11 @@ fn release_streams() {
 /// Waits until the worker has ended or has sent its status, and passes requests to end on to it.
 fn await_status(worker: Pid, reader: &OwnedFd) -> u8 {
     loop {
-        let _ = poll(&mut [PollFd::new(reader, PollFlags::IN)], Some(&timespec(TICK_MS)));
         // The worker has a worker of its own if a hook was started over a connection that was open. That one finishes.
         if take_termination() && !is_orphaned() {
             let _ = kill_process(worker, Signal::TERM);
         }
+        let _ = poll(&mut [PollFd::new(reader, PollFlags::IN)], Some(&timespec(MISSED_SIGNAL_MS)));
         let mut status = [0];
         match read(reader, &mut status) {
             Ok(0) => break,
