@@ -11,9 +11,8 @@ use super::failure::Failure;
 use super::messages::{Excerpt, printable};
 use super::wait::{Found, Wait};
 
-const OFTEN: Duration = Duration::from_millis(250);
 /// Kubernetes refuses pods until it has created the ServiceAccount of a new namespace.
-const ACCOUNT_CREATED: Wait = Wait::within(Duration::from_mins(2)).every(OFTEN);
+const ACCOUNT_CREATED: Wait = Wait::within(Duration::from_mins(2)).every(Duration::from_millis(250));
 /// For this long, the scheduler's complaints only say that a volume is still being created.
 pub(crate) const USUAL_START: Duration = Duration::from_secs(30);
 /// How many lines of the log of a failed container are shown.
@@ -83,15 +82,14 @@ impl HelperPod<'_> {
             Ok(Found::Pending(printable(why.unwrap_or_default())))
         };
         let name = self.name;
-        let found =
-            Wait::within(within).every(OFTEN).poll(|why| report(&format!("Waiting for the pod {name}: {why}")), look).await?;
+        let found = Wait::eagerly_within(within).poll(|why| report(&format!("Waiting for the pod {name}: {why}")), look).await?;
         found.or_fail(|why| format!("gave up waiting for the pod {name} after {} s: {why}", within.as_secs()))
     }
 
     /// Waits until `result` finds what the pod was created for. It is `None` if the pod has not got that far in time.
     pub(crate) async fn result<T>(self, within: Duration, result: impl Fn(&Pod) -> Option<T>) -> Result<Option<T>, Failure> {
         let look = async || Ok(self.read().await?.as_ref().and_then(&result).map_or(Found::Pending(String::new()), Found::Done));
-        Ok(match Wait::within(within).every(OFTEN).poll(|_| (), look).await? {
+        Ok(match Wait::eagerly_within(within).poll(|_| (), look).await? {
             Found::Done(found) => Some(found),
             Found::Pending(_) => None,
         })
@@ -126,7 +124,7 @@ impl HelperPod<'_> {
     /// label is somebody else's, and is left alone.
     pub(crate) async fn remove(self, label: (&str, &str), within: Duration) -> Result<(), Failure> {
         let delete = async || Ok(Found::when(!self.delete(label, None).await?));
-        let found = Wait::within(within).every(OFTEN).poll(|_| (), delete).await?;
+        let found = Wait::eagerly_within(within).poll(|_| (), delete).await?;
         found.or_fail(|_| format!("the pod {} in {} does not end", self.name, self.namespace))
     }
 

@@ -48,17 +48,23 @@ impl Found<()> {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Wait {
     within: Duration,
-    every: Duration,
+    /// The pause between two looks, or `None` if it grows with the time that has passed.
+    every: Option<Duration>,
 }
 
 impl Wait {
     /// Looks every second for this time.
     pub(crate) const fn within(within: Duration) -> Self {
-        Self { within, every: Duration::from_secs(1) }
+        Self { within, every: Some(Duration::from_secs(1)) }
+    }
+
+    /// Looks often at first, and every second after 40 s. It is for a cheap look at something that usually takes a few seconds.
+    pub(crate) const fn eagerly_within(within: Duration) -> Self {
+        Self { within, every: None }
     }
 
     pub(crate) const fn every(self, every: Duration) -> Self {
-        Self { every, ..self }
+        Self { every: Some(every), ..self }
     }
 
     /// Looks until the wait is done or its time is over, and returns what the last look has found. `report` gets each new reason once.
@@ -89,7 +95,8 @@ impl Wait {
                 reported = why;
             }
             clock.tick();
-            sleep(self.every).await;
+            let growing = (began.elapsed() / 40).clamp(Duration::from_millis(50), Duration::from_secs(1));
+            sleep(self.every.unwrap_or(growing)).await;
         }
     }
 

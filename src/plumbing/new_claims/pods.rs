@@ -18,9 +18,8 @@ use crate::plumbing::helper_pod::{HelperPod, USUAL_START};
 use crate::plumbing::messages::printable;
 use crate::plumbing::wait::{Found, Wait};
 
-const OFTEN: Duration = Duration::from_millis(500);
 /// How long Kubernetes may take to end a pod.
-const SOON: Wait = Wait::within(Duration::from_mins(2)).every(OFTEN);
+const SOON: Wait = Wait::eagerly_within(Duration::from_mins(2));
 
 /// What each PVC has, or why that is unknown.
 type Contents = BTreeMap<String, Result<Content, String>>;
@@ -116,7 +115,7 @@ impl Pods<'_> {
                 _ => Found::when(waiting.is_none()),
             })
         };
-        Wait::within(within).every(OFTEN).poll(|why| say!("Waiting for a look into the new PVCs: {why}"), observe).await?;
+        Wait::eagerly_within(within).poll(|why| say!("Waiting for a look into the new PVCs: {why}"), observe).await?;
         Ok(outcomes)
     }
 

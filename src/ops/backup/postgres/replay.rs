@@ -7,13 +7,13 @@ use guardian_backup::postgres::replayable::Stop;
 use guardian_backup::postgres::wal::position_text;
 use guardian_backup::postgres::{BASE_FILE, Mark, Recovery};
 use guardian_objects::quantity::counted;
-use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, BufReader};
+use tokio::io::{self, AsyncBufReadExt as _, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, BufReader, DuplexStream};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::files::Framing;
 use super::repository::{Repository, find_in_log, send_log};
-use super::{Unrestorable, sparse};
+use super::{BUFFER, Unrestorable, sparse};
 use crate::ops::backup::step::unless_stopped;
 use crate::ops::backup::upload::Upload;
 use crate::plumbing::exec::{ExecError, has_unknown_outcome};
@@ -31,6 +31,8 @@ const INSTALLED: &str = "installed\n";
 const CLEANING: Duration = Duration::from_mins(1);
 /// The original may have raised `max_prepared_transactions` and lowered it again between two runs, or an earlier guardian has not recorded it.
 const LEAST_PREPARED: u32 = 200;
+/// The most bytes of a log that are kept in memory.
+const SHORT_LOG: u64 = 128 << 20;
 
 /// A place with the database's programs, in which commands run.
 pub(crate) trait Shell {
@@ -53,6 +55,8 @@ pub(crate) trait Shell {
 pub(crate) struct Target {
     pub(crate) recovery: Recovery,
     stop: Stop,
+    /// The input of the step `replay`, if it was read ahead.
+    short_log: Option<Vec<u8>>,
 }
 
 impl Target {
@@ -65,7 +69,32 @@ impl Target {
         });
         let found = found.await?.or_else(|| recovery.mark.last.map(|last| search.at_end(last)));
         let stop = found.ok_or_else(|| Unrestorable(format!("the stored log has no commit after {}", recovery.moment)))?;
-        Ok(Self { recovery, stop })
+        Ok(Self { recovery, stop, short_log: None })
+    }
+
+    /// Reads a short log into memory, for a caller that has to wait for a pod anyway. Each piece of it takes a new start of restic.
+    /// A failure is left to the replay, which may not need the part that cannot be read.
+    pub(super) async fn read_ahead(self, repository: &impl Repository, stop: &CancellationToken) -> Self {
+        let mut log = Vec::new();
+        let is_read = self.recovery.log.bytes() <= SHORT_LOG && self.write_log(repository, &mut log, stop).await.is_ok();
+        Self { short_log: is_read.then_some(log), ..self }
+    }
+
+    /// Writes the log as the step `replay` reads it. If that no longer reads, its own result says why.
+    async fn write_log(
+        &self,
+        repository: &impl Repository,
+        to: &mut (impl AsyncWrite + Unpin),
+        stop: &CancellationToken,
+    ) -> Result<(), Failure> {
+        if let Some(log) = &self.short_log {
+            drop(stop.run_until_cancelled(to.write_all(log)).await);
+            return Ok(());
+        }
+        let log = &self.recovery.log;
+        send_log(repository, (&log.history, &log.pieces), Framing::Sparse, to, stop).await?;
+        drop(to.write_all(sparse::END).await);
+        Ok(())
     }
 
     /// What the restored data is, as the end of a sentence.
@@ -167,7 +196,7 @@ impl<R: Repository, S: Shell> Replayer<'_, R, S> {
     }
 
     fn command(&self, step: &str, query: &str, input: Input) -> Vec<String> {
-        let Target { recovery: recovery @ Recovery { base, mark, needs, .. }, stop } = self.target;
+        let Target { recovery: recovery @ Recovery { base, mark, needs, .. }, stop, .. } = self.target;
         let (history_file, history) = mark.lineage.history_file();
         let flag = |is_set| if is_set { "yes" } else { "" }.to_owned();
         let variables = [
@@ -207,28 +236,31 @@ impl<R: Repository, S: Shell> Replayer<'_, R, S> {
             Input::Files => Some(self.target.recovery.bytes),
             Input::Log => Some(self.target.recovery.log.bytes()),
         };
-        let started = self.shell.start(self.command(step, query, input), bytes);
-        let Upload { mut stdin, stdout, mut stderr, has_succeeded } = unless_stopped(stop, started).await?;
-        let (has_ended, mut errors) = (stop.child_token(), Vec::new());
+        let has_ended = stop.child_token();
+        let (mut sink, source) = io::duplex(BUFFER);
+        // restic opens the repository while the step is being started.
         let send = async {
-            let sent = self.send(input, &mut stdin, &has_ended).await;
+            let sent = self.send(input, &mut sink, &has_ended).await;
+            drop(sink);
             // Recovery needs only the log up to the moment.
-            let sent = if has_ended.is_cancelled() { Ok(()) } else { sent };
-            drop(stdin.shutdown().await);
-            sent
+            if has_ended.is_cancelled() { Ok(()) } else { sent }
         };
-        let listen = async {
-            let (_ends_the_input, mut lines, mut output) =
-                (has_ended.drop_guard_ref(), BufReader::new(stdout).split(b'\n'), String::new());
-            while let Ok(Some(line)) = lines.next_segment().await {
-                let line = String::from_utf8_lossy(&line);
-                if input != Input::Nothing && line == ENDED { has_ended.cancel() } else { output += &(line + "\n") }
-            }
-            output
+        let run = async {
+            let _ends_the_input = has_ended.drop_guard_ref();
+            let started = self.shell.start(self.command(step, query, input), bytes);
+            let Upload { mut stdin, stdout, mut stderr, has_succeeded } = started.await?;
+            let pass_on = async {
+                let mut source = BufReader::with_capacity(BUFFER, source);
+                drop(has_ended.run_until_cancelled(io::copy_buf(&mut source, &mut stdin)).await);
+                drop(stdin.shutdown().await);
+            };
+            let mut errors = Vec::new();
+            let ((), output, _, has_succeeded) =
+                tokio::join!(pass_on, listen(stdout, input, &has_ended), stderr.read_to_end(&mut errors), has_succeeded);
+            Ok((output, errors, has_succeeded))
         };
-        let outputs = async { Ok(tokio::join!(listen, stderr.read_to_end(&mut errors), has_succeeded)) };
-        let (sent, outputs) = tokio::join!(send, unless_stopped(stop, outputs));
-        let (output, _, has_succeeded) = outputs?;
+        let (sent, ran) = tokio::join!(send, unless_stopped(stop, run));
+        let (output, errors, has_succeeded) = ran?;
         // A cut connection also makes the sending fail.
         if has_succeeded.is_some() {
             sent?;
@@ -246,16 +278,22 @@ impl<R: Repository, S: Shell> Replayer<'_, R, S> {
     }
 
     async fn send(&self, input: Input, to: &mut (impl AsyncWrite + Unpin), stop: &CancellationToken) -> Result<(), Failure> {
-        let Recovery { files, log, .. } = &self.target.recovery;
         match input {
             Input::Nothing => Ok(()),
-            Input::Files => self.repository.read(files, BASE_FILE, to, stop).await,
-            Input::Log => {
-                send_log(self.repository, (&log.history, &log.pieces), Framing::Sparse, to, stop).await?;
-                // If the step no longer reads, its own result says why.
-                drop(to.write_all(sparse::END).await);
-                Ok(())
-            }
+            Input::Files => self.repository.read(&self.target.recovery.files, BASE_FILE, to, stop).await,
+            Input::Log => self.target.write_log(self.repository, to, stop).await,
         }
     }
+}
+
+/// Returns the output of a step, and cancels `has_ended` as soon as the step needs no more input.
+async fn listen(stdout: DuplexStream, input: Input, has_ended: &CancellationToken) -> String {
+    let _ends_the_input = has_ended.drop_guard_ref();
+    let mut lines = BufReader::new(stdout).split(b'\n');
+    let mut output = String::new();
+    while let Ok(Some(line)) = lines.next_segment().await {
+        let line = String::from_utf8_lossy(&line);
+        if input != Input::Nothing && line == ENDED { has_ended.cancel() } else { output += &(line + "\n") }
+    }
+    output
 }

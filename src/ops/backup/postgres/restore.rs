@@ -82,7 +82,10 @@ impl Request<'_> {
         }
         let restored = interruptible("restore", LONGEST, async |stop| {
             let (repository, keeps_subscriptions) = (&self.source.repository(stop), self.keeps_subscriptions);
-            let (target, created) = tokio::join!(Target::find(repository, recovery), unless_stopped(stop, pod.create()));
+            let is_needless = stop.child_token();
+            let find = async { Ok(Target::find(repository, recovery).await?.read_ahead(repository, &is_needless).await) };
+            let create = async { unless_stopped(stop, pod.create()).await.inspect_err(|_| is_needless.cancel()) };
+            let (target, created) = tokio::join!(Box::pin(find), create);
             let target = &created.and(target)?;
             match (Replayer { repository, shell: &pod, target, keeps_subscriptions }).restore().await {
                 Err(error) => Err(pod.helper().explain(error).await),
