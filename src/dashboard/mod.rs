@@ -38,6 +38,8 @@ pub(crate) use site::Secret;
 
 /// Minimum time between two views, and so between two updates of a page.
 const PAUSE: Duration = Duration::from_secs(1);
+/// That time until everything has been read, for which the first page waits.
+const FIRST_PAUSE: Duration = Duration::from_millis(100);
 
 /// Serves the pages on `listener` until `shutdown`, to clients that know `secret`.
 pub(crate) async fn run(client: Client, config: Config, listener: TcpListener, secret: Secret, shutdown: CancellationToken) {
@@ -62,8 +64,10 @@ pub(crate) async fn run(client: Client, config: Config, listener: TcpListener, s
         loop {
             // Created before the view is built, so that changes in the meantime lead to another view.
             let changed = watched.changed.notified();
-            sender.send_replace(Arc::new(View::of(&mut summaries, &config.scope, &watched, &samples, config.clock.now())));
-            tokio::join!(changed, tokio::time::sleep(PAUSE));
+            let view = View::of(&mut summaries, &config.scope, &watched, &samples, config.clock.now());
+            let pause = if view.settled { PAUSE } else { FIRST_PAUSE };
+            sender.send_replace(Arc::new(view));
+            tokio::join!(changed, tokio::time::sleep(pause));
         }
     };
     tokio::select! {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
+use futures::{StreamExt as _, stream};
 use guardian_objects::Pod;
 use guardian_policy::Approvals;
 use guardian_policy::finding::Severity;
@@ -20,6 +21,8 @@ use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::Progress;
 use crate::plumbing::{alarm, now, schedules};
 
+/// How many namespaces are read at a time, and the logs of how many StatefulSets.
+const AT_ONCE: usize = 8;
 /// The logs of this many pods of a StatefulSet are read. A node that is down does not answer.
 const MOST_LOGS: usize = 3;
 const LOG_TIMEOUT: Duration = Duration::from_secs(3);
@@ -52,9 +55,12 @@ pub(crate) async fn read(
         schedules::harmful_proofs(cluster, &names, set).await.into_iter().filter(|found| found.severity == Severity::Error);
     status.problems.extend(harmful.map(|found| format!("{}: {}; {}", found.subject, found.message, found.remedy)));
     let mut progress = Progress::start();
-    for (number, one) in (1..).zip(&namespaces) {
-        progress.say(&format!("reading namespace {} ({number} of {})", one.name, namespaces.len()));
-        match of_namespace(cluster, one, set, (approvals.as_ref(), image.as_deref())).await {
+    let installed = (approvals.as_ref(), image.as_deref());
+    let reads = stream::iter(&namespaces).map(|one| of_namespace(cluster, one, set, installed));
+    let mut reads = reads.buffered(AT_ONCE).enumerate();
+    while let Some((number, read)) = reads.next().await {
+        progress.say(&format!("reading namespace {} of {}", number + 1, namespaces.len()));
+        match read {
             Ok(Status { sets, problems }) => {
                 status.sets.extend(sets);
                 status.problems.extend(problems);
@@ -64,9 +70,8 @@ pub(crate) async fn read(
             Err(error) => return Err(error),
         }
     }
-    for set in &mut status.sets {
-        set.last_logs = last_logs(cluster, set).await;
-    }
+    let add_logs = async |set: &mut SetSummary| set.last_logs = last_logs(cluster, set).await;
+    stream::iter(&mut status.sets).for_each_concurrent(AT_ONCE, |set| add_logs(set)).await;
     Ok(status)
 }
 
