@@ -11,7 +11,7 @@ ifeq ($(wildcard $(built)/*/debug/incremental/*),)
 export CARGO_INCREMENTAL ?= 0
 endif
 
-.PHONY: help build listings unpack fetch fmt lint check stages scripts programs dumps histories twins unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-rest test-all test-vm test-long engines e2e release release-test release-arm64-test dockerfile-test publish publish-test demo demo-down tools bench bench-build bench-create bench-stop bench-policies bench-update bench-failover bench-switchover bench-idle-cost bench-collect bench-dump bench-point-in-time bench-quiet-week bench-backup-load bench-migration bench-fleet bench-instructions bench-instructions-update
+.PHONY: help build listings unpack fetch fmt lint check stages scripts programs dumps histories twins unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-rest test-all test-vm test-long engines e2e release release-test release-arm64-test dockerfile-test publish publish-test demo demo-down tools bench bench-build bench-create bench-stop bench-policies bench-update bench-failover bench-switchover bench-idle-cost bench-collect bench-dump bench-point-in-time bench-quiet-week bench-backup-load bench-backups bench-commands bench-migration bench-fleet bench-instructions bench-instructions-update
 
 help: ## This list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -188,10 +188,17 @@ bench-failover: build ## A primary is lost, guarded and with Patroni and Sentine
 bench-point-in-time: ## A base backup and its restore beside pgBackRest, on our own cluster: make bench-point-in-time SIZES=500 ROUNDS=3
 bench-quiet-week: ## A restore across the log of a quiet week, and the cost of storing the log, on our own cluster: make bench-quiet-week DAYS=1
 bench-backup-load: ## The latency of other requests and of the webhook during a base backup, on our own cluster
+bench-commands: ## scan, new, status and the dashboard with 10 and 1,000 StatefulSets, and guard, on the cluster of KUBECONFIG: make bench-commands COUNTS=100
 bench-migration: ## The pause of a major upgrade beside a dump and load by hand, on the cluster of KUBECONFIG: make bench-migration SIZES=100 ROUNDS=1
-bench-point-in-time bench-quiet-week bench-backup-load bench-migration:
+bench-point-in-time bench-quiet-week bench-backup-load bench-commands bench-migration:
 	cargo build --release --locked --package stateful-guardian --bin guardian
 	@GUARDIAN=$(abspath $(bin))/release/guardian benches/$(@:bench-%=%).sh
+
+bench-backups: ## A dump, a proof and a restore of each database beside its own tools, on our own cluster: make bench-backups DATABASES=redis MEGABYTES=200
+	cargo build --release --locked --package stateful-guardian --bin guardian
+	@e2e/restic/install.sh
+	@e2e/cluster/databases.sh postgres mysql mongodb etcd-basic
+	@GUARDIAN=$(abspath $(bin))/release/guardian benches/backups/run.sh $(DATABASES)
 
 bench-switchover: build ## The pause when a primary is evicted, phase by phase, on the cluster of KUBECONFIG: make bench-switchover EXAMPLES="postgres"
 	@GUARDIAN=$(bin)/debug/guardian benches/switchover.sh $(EXAMPLES)

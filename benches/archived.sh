@@ -1,15 +1,11 @@
 # shellcheck shell=bash
 # Starts a guarded PostgreSQL in the namespace $ns on the cluster of KUBECONFIG, with an empty repository in the folder $work. Benchmarks source it.
-ns=guardian-bench-archive-$$ work=$(mktemp -d)
-# A direct connection copies the program into its pod, so it has to be as small as that of a release.
-guardian=$work/guardian
-strip -o "$guardian" "$(command -v "${GUARDIAN:-guardian}")"
+ns=guardian-bench-archive-$$
+# shellcheck source=repository.sh
+. benches/repository.sh
 remove_database() { rm -r "$work"; kubectl delete namespace "$ns" --wait=false > /dev/null; }
 trap remove_database EXIT
-export RESTIC_REPOSITORY=$work/restic RESTIC_PASSWORD=bench RESTIC_CACHE_DIR=$work/cache
-# This is the version that the Jobs have.
-PATH=${XDG_CACHE_HOME:-$HOME/.cache}/stateful-guardian/tools/newer-restic:$PATH
-restic init --quiet > /dev/null
+new_repository
 
 kubectl create namespace "$ns" > /dev/null
 "$guardian" enable "$ns" > /dev/null

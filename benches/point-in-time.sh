@@ -82,8 +82,7 @@ with_pgbackrest() { # name, options...
 }
 
 with_guardian() { # name, launcher...
-  rm -rf "$RESTIC_REPOSITORY"
-  restic init --quiet > /dev/null
+  new_repository
   measure "$1" "${@:2}" "$guardian" backup base -n "$ns" postgres
 }
 
