@@ -93,7 +93,10 @@ back_up() {
   with_pgbackrest pgBackRest-backup
   sql <<< "select format('update %I set n = n + 1 where n > 96000', tablename) from pg_tables where schemaname = 'public' \\gexec
     checkpoint" > /dev/null
+  local first
+  first=$(du -sm "$RESTIC_REPOSITORY" | cut -f 1)
   measure again-backup "$guardian" backup base -n "$ns" postgres
+  echo "The second base backup has grown the repository from $first MiB to $(du -sm "$RESTIC_REPOSITORY" | cut -f 1) MiB." >&2
 }
 
 restore() {

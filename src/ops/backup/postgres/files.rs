@@ -14,6 +14,12 @@ const COPY_HEADER: usize = 19;
 const LONGEST_COLUMN: usize = 2 << 20;
 /// The file in which `server.sh` describes a base backup. It is not stored.
 const FACTS: &str = "guardian-facts";
+/// A file of the data directory with at least this size follows a [filler](write_filler).
+const LARGE_FILE: u64 = 8 << 20;
+/// PostgreSQL empties this folder at the beginning of each recovery.
+const FILLER: &str = "pg_snapshots/guardian-filler";
+/// The size of restic's smallest chunk.
+const SMALLEST_CHUNK: u64 = 512 << 10;
 
 fn invalid(what: &str) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, what)
@@ -73,6 +79,10 @@ pub(super) async fn to_tar(
                 continue;
             }
             if left == 0 {
+                // The segments of the log are in no folder, and all have the same size.
+                if size >= Some(LARGE_FILE) && path.contains('/') {
+                    write_filler(to).await?;
+                }
                 to.write_all(header(&path, size)?.as_bytes()).await?;
                 (files, left) = (files + 1, size.unwrap_or_default());
             }
@@ -88,6 +98,16 @@ pub(super) async fn to_tar(
         }
     }
     Ok((files, facts))
+}
+
+/// Makes restic begin a new chunk in the next header, so that it recognises the unchanged parts of that file.
+///
+/// Once a chunk has its smallest size, restic ends it at the first 64 zeros, which nearly every page of PostgreSQL has. So the chunks of
+/// a table depend on where the previous one has ended, and one file that has grown by a page would change all later chunks of the archive.
+/// The filler has no zeros, so it brings any chunk to that size, and the zeros of the header then end it.
+async fn write_filler(to: &mut (impl AsyncWrite + Unpin)) -> io::Result<()> {
+    to.write_all(header(FILLER, Some(SMALLEST_CHUNK))?.as_bytes()).await?;
+    to.write_all(&vec![b'-'; SMALLEST_CHUNK as usize]).await
 }
 
 fn header(path: &str, size: Option<u64>) -> io::Result<Header> {
@@ -212,6 +232,15 @@ mod tests {
         };
         let files = Vec::from_iter(tar::Archive::new(tar.as_slice()).entries().unwrap().map(read));
         assert_eq!((files.join(" "), facts.as_str()), ("base= base/empty= base/shrunk=a\0bc\0\0".to_owned(), "a 1"));
+    }
+
+    #[tokio::test]
+    async fn only_a_large_file_of_the_data_directory_follows_a_filler() {
+        let file = |path, mebibytes: usize| copy(path, (mebibytes << 20) as i64, &vec![(1 << 20, Some("x")); mebibytes]);
+        let (tar, _) = tar_of(&[file("base/large", 8), file("base/small", 7), file("SEGMENT", 16)]).await.unwrap();
+        let mut archive = tar::Archive::new(tar.as_slice());
+        let paths = Vec::from_iter(archive.entries().unwrap().map(|entry| entry.unwrap().path().unwrap().display().to_string()));
+        assert_eq!(paths, [FILLER, "base/large", "base/small", "SEGMENT"]);
     }
 
     #[tokio::test]
