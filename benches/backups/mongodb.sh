@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2034,SC2154 # This file shares variables with run.sh.
+# shellcheck shell=bash disable=SC2016,SC2034,SC2154 # This file shares variables with run.sh, and the quoted texts are JavaScript.
 # MongoDB beside mongodump and mongorestore. It is a replica set of one member.
 single_member='s/of \[1, 2\]/of []/; s/cacheSizeGB: 0.25/cacheSizeGB: 2/'
 

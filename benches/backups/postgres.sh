@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2154 # run.sh sets the variables.
 # PostgreSQL beside pg_dumpall and psql.
-sql() { in_pod psql -U shop -d postgres -qAt -v ON_ERROR_STOP=1 "$@"; }
+sql() { in_pod psql -U shop -d postgres -qAt -v ON_ERROR_STOP=1; }
 
 fill_rows() {
   sql << SQL

@@ -141,11 +141,14 @@ leads_on_node_1() {
   local holder; holder=$(kubectl -n stateful-guardian get lease guardian-controller -o jsonpath='{.spec.holderIdentity}')
   [[ $holder = "$(controllers_on =node-1 | sed 's|^pod/||')"* ]]
 }
-# One controller moves to node 1, and takes the Lease when the other one is replaced.
+# One controller moves to node 1. When the other one is replaced, its successor may get the Lease first, so that is repeated.
 leader() {
   restart_controllers 'node-0 node-2' "$(controllers_on '!=node-1' | head -n 1)"
-  restart_controllers node-1 "$(controllers_on '!=node-1')"
-  within 60 leads_on_node_1
+  for _ in $(seq 8); do
+    if within 3 leads_on_node_1 2> /dev/null; then break; fi
+    restart_controllers node-1 "$(controllers_on '!=node-1')"
+  done
+  within 3 leads_on_node_1
   sleep $((10 + RANDOM % 3))
   power
 }

@@ -115,7 +115,7 @@ check_many_keys() {
   install many new-secret --max-txn-ops 30000
   {
     echo
-    printf 'put "%s" "1"\n' /a/{1..11000} /a/1{'\x7f','\x7f1','\xff','ö','\"','\\','~',' '} '/a\x7f' '\x7f' '\xff'{1..10300} /{b,c}
+    printf 'put "%s" "1"\n' /a/{1..11000} /a/1{'\x7f','\x7f1','\xff','ö','\"','\x5c','~',' '} '/a\x7f' '\x7f' '\xff'{1..10300} /{b,c}
     printf '\n\n'
   } | ask many txn > /dev/null
   task many dump > many-keys
