@@ -71,7 +71,7 @@ pub(crate) async fn read(
         }
     }
     let add_logs = async |set: &mut SetSummary| set.last_logs = last_logs(cluster, set).await;
-    stream::iter(&mut status.sets).for_each_concurrent(AT_ONCE, |set| add_logs(set)).await;
+    stream::iter(&mut status.sets).for_each_concurrent(AT_ONCE, add_logs).await;
     Ok(status)
 }
 
