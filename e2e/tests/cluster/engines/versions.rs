@@ -29,7 +29,8 @@ async fn moves(engine: &Engine) -> Outcome {
         }
         ns.until_status_says(set, &format!("{name}@1 can ")).await?;
         let before = uids(ns, set).await?;
-        ns.kubectl.with_input(&["apply", "-f", "-"], &present).await?.ok()?;
+        // The drill has created the ConfigMap, so `apply` would keep its old scripts, which then replace the built-in ones.
+        ns.kubectl.with_input(&["replace", "-f", "-"], &present).await?.ok()?;
         ns.until_status_says(set, &format!("still have the hook init of {name}@1")).await?;
         if uids(ns, set).await? != before {
             return Err(Failure::Unexpected("the edit of the policy has restarted a pod".to_owned()));
