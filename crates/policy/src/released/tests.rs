@@ -146,11 +146,30 @@ fn each_known_fault_is_gone_from_the_last_release_and_fits_into_a_warning() {
         for version in harm.versions.clone() {
             let old = parse("db", Text::find(harm.engine, version).unwrap().data()).unwrap();
             assert!(old.outdated().unwrap().sentences().all(|sentence| sentence.len() <= 200), "{}@{version}", harm.engine);
-            let Some(hook) = harm.hook_in_pod else { continue };
-            let program = |policy: &Policy| policy.hooks.get(hook).unwrap().program.clone();
-            assert!(program(&old) != program(&sound), "{}@{version}", harm.engine);
+            assert!(harm.part.program(&old).unwrap() != harm.part.program(&sound).unwrap(), "{}@{version}", harm.engine);
         }
     }
+}
+
+#[test]
+fn a_script_with_a_known_fault_is_reported_if_it_is_left_in_a_policy_with_from() {
+    let mut reported = BTreeSet::new();
+    for harm in &HARMS {
+        for version in harm.versions.clone() {
+            let old = Text::find(harm.engine, version).unwrap();
+            let mut applied_over_it = old.data().clone();
+            applied_over_it.extend(data(&with_examples(harm.engine), &[]));
+            // A policy that is invalid gets its errors, and a script with another name than the present one does not run.
+            let Ok(policy) = parse("db", &applied_over_it) else { continue };
+            if policy.is_own(harm.part.program(&policy).unwrap()) {
+                let outdated = policy.outdated().unwrap_or_else(|| panic!("{old:?} is not reported"));
+                assert!(outdated.sentences().all(|sentence| sentence.len() <= 200), "{old:?}");
+                reported.insert(format!("{old:?}"));
+            }
+        }
+    }
+    assert!(reported.contains("postgres@1"), "{reported:?}");
+    assert_eq!(policy(&with_examples("postgres"), &[("follow.sh", MINE)]).outdated(), None);
 }
 
 #[test]
