@@ -38,9 +38,14 @@ impl State {
         self.advice_for_loss(&format!("-n {namespace} {set}")).or_else(|| self.advice_for_suspicion(namespace, set))
     }
 
+    /// The flag with which a command reaches the repository, if the policy names one.
+    fn secret_flag(&self) -> String {
+        self.declared.as_ref().map(|declared| format!(" --secret {}", declared.plan.repository)).unwrap_or_default()
+    }
+
     fn advice_for_loss(&self, target: &str) -> Option<String> {
         let (DataLoss { since, why }, dump) = (self.data.loss.as_ref()?, self.backup_before_loss());
-        let secret = self.declared.as_ref().map(|declared| format!(" --secret {}", declared.plan.repository)).unwrap_or_default();
+        let secret = self.secret_flag();
         // Only a running server can load a dump in place of its data.
         let how = if self.content.empty.is_some() { "--set-aside" } else { "--replace" };
         let of_archive = self.archived_before_loss().map(|to| {
@@ -83,15 +88,16 @@ impl State {
     #[must_use]
     pub fn advice_for_suspicion(&self, namespace: &str, set: &str) -> Option<String> {
         let (suspicion, target) = (self.content.suspicion.as_ref()?, format!("-n {namespace} {set}"));
+        let secret = self.secret_flag();
         let of_archive = self.windows_after(self.content.last_good.as_ref()).next().map(|Window { to, .. }| {
             format!(
-                ". The archive has newer data than that backup, up to {to}: find the moment with `guardian backup transactions {target}`, \
+                ". The archive has newer data than that backup, up to {to}: find the moment with `guardian backup transactions {target}{secret}`, \
                  and restore it with --to-time and --replace"
             )
         });
         Some(format!(
             "the database may have lost data: {}. No backup is proven or deleted until you run `guardian restore dump {target} --backup {} \
-             --replace`, or `guardian data accept {target}` if the data is right{}",
+             --replace{secret}`, or `guardian data accept {target}` if the data is right{}",
             suspicion.why,
             suspicion.last_good.as_deref().unwrap_or("ID"),
             of_archive.unwrap_or_default()
