@@ -6,18 +6,22 @@ use std::{env, fs};
 use crate::{Failure, Outcome};
 
 /// The pages whose commands `alone::pages` runs with one Redis, in an order in which each leaves the next one what it needs.
-pub const WITH_REDIS: [&str; 12] = [
+pub const WITH_REDIS: [&str; 16] = [
     "scan",
-    "commands",
+    "output",
     "lint",
     "policy",
     "hooks",
     "snapshots",
+    "guide/updates",
+    "guide/failures",
     "updates",
     "roles",
     "operations",
+    "guide/troubleshooting",
     "runbook",
     "metrics",
+    "guide/administration",
     "administration",
 ];
 
@@ -118,13 +122,15 @@ mod tests {
     use super::*;
 
     /// Other modules of the cluster tests run the commands of these pages.
-    const WITH_OWN_TESTS: [&str; 11] = [
-        "getting-started",
+    const WITH_OWN_TESTS: [&str; 13] = [
+        "guide/backups",
+        "guide/databases",
+        "guide/getting-started",
+        "guide/kubectl",
+        "guide/major-upgrades",
+        "guide/write-a-policy",
         "charts",
-        "databases",
         "drill",
-        "kubectl",
-        "leaving",
         "migrate",
         "notifications",
         "point-in-time",
@@ -135,18 +141,35 @@ mod tests {
     #[test]
     fn every_page_with_commands_has_a_test_that_runs_them() -> Outcome {
         let mut untested = Vec::new();
-        for entry in fs::read_dir(root().join("docs")).map_err(|error| Failure::Run("reading docs".to_owned(), error))?.flatten()
-        {
-            let name = entry.file_name().to_string_lossy().into_owned();
-            let Some(page) = name.strip_suffix(".md") else { continue };
-            if !WITH_REDIS.contains(&page)
-                && !WITH_OWN_TESTS.contains(&page)
-                && !typed(&read(&format!("docs/{name}"))?).is_empty()
-            {
-                untested.push(name);
+        for folder in ["", "guide/"] {
+            let entries = fs::read_dir(root().join("docs").join(folder));
+            for entry in entries.map_err(|error| Failure::Run("reading docs".to_owned(), error))?.flatten() {
+                let name = format!("{folder}{}", entry.file_name().display());
+                let Some(page) = name.strip_suffix(".md") else { continue };
+                let is_tested = WITH_REDIS.contains(&page) || WITH_OWN_TESTS.contains(&page);
+                if !is_tested && !typed(&read(&format!("docs/{name}"))?).is_empty() {
+                    untested.push(name);
+                }
             }
         }
         assert!(untested.is_empty(), "no test runs the commands of {untested:?}");
+        Ok(())
+    }
+
+    #[test]
+    fn a_summary_has_only_commands_of_the_page_that_a_test_follows() -> Outcome {
+        let readme = read("README.md")?;
+        let guarding = readme.split("\n## ").find(|section| section.starts_with("Guard a running")).unwrap_or_default();
+        let backups = read("docs/guide/backups.md")?;
+        let to_a_moment = scripts_after(&backups, "Restore PostgreSQL to any moment").concat();
+        let summaries = [
+            (typed(guarding), "docs/guide/getting-started.md"),
+            (to_a_moment.lines().map(str::to_owned).collect(), "docs/point-in-time.md"),
+        ];
+        for (commands, page) in summaries {
+            let tested = typed(&read(page)?);
+            assert!(!commands.is_empty() && commands.iter().all(|command| tested.contains(command)), "{page}: {commands:?}");
+        }
         Ok(())
     }
 

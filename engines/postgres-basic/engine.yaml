@@ -1,7 +1,7 @@
 about: PostgreSQL whose chart, Patroni or repmgr creates the database and chooses the primary
 supports: PostgreSQL 13 to 18, alone or with streaming replication
 notes: |
-  This policy never changes the data and promotes no standby. A failover is left to Patroni or repmgr, if the chart has one of them.
+  This policy promotes no standby. A failover is left to Patroni or repmgr, if the chart has one of them.
   Updates replace the primary last, and wait until each standby has caught up.
 level: basic
 database:

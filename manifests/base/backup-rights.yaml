@@ -1,5 +1,5 @@
 # The roles for the backups that policies declare. The installation binds none of them. An administrator does, for each repository and
-# each namespace that may use it, as docs/repositories.md shows.
+# each namespace that may use it, as docs/guide/kubectl.md shows.
 #
 # This one is for the scheduler, in the namespace of a repository.
 apiVersion: rbac.authorization.k8s.io/v1

@@ -88,7 +88,7 @@ mod tests {
     fn the_keys_of_the_document_are_the_documented_ones() {
         let stored = Stored::new("db", &BTreeMap::new(), "shop", None);
         let document = document("shop", false, &[(&stored, Ok(()))]);
-        let page = include_str!("../../docs/commands.md");
+        let page = include_str!("../../docs/output.md");
         let row = page.lines().find(|line| line.starts_with("| `policy approve` |")).unwrap();
         let documented: BTreeSet<&str> = row.split('`').skip(5).step_by(2).collect();
         let keys = document["policies"][0].as_object().unwrap().keys().map(String::as_str);

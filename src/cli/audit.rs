@@ -59,7 +59,7 @@ pub(super) struct Args {
     output: Output,
 }
 
-/// The reasons of all decisions, which `docs/commands.md` explains.
+/// The reasons of all decisions, which `docs/output.md` explains.
 const REASONS: &str = "\
     Injected, AlreadyInjected, PinnedByRecord, Restored, Removed, TemplateUnchanged, NoPolicy, NotApplicable, NotOurs, \
     Terminating, Unreadable, ValidPolicy, InvalidPolicy, NotApproved, NotAnswered, NotRecorded, BackupsCannotRead, AwaitsApproval, \

@@ -29,6 +29,8 @@ mod lint;
 mod migrate;
 mod new;
 mod output;
+#[cfg(test)]
+mod reference;
 mod replace;
 mod restore;
 mod run;

@@ -216,7 +216,7 @@ fn a_failover_is_shown_while_it_happens_with_the_command_that_a_person_has() {
     assert_eq!(browser.console(), Vec::<String>::new());
 }
 
-/// Takes the screenshots for the README and docs/commands.md, and writes them to the directory SCREENSHOTS.
+/// Takes the screenshots for the README and docs/output.md, and writes them to the directory SCREENSHOTS.
 #[test]
 fn pictures() {
     let Ok(folder) = std::env::var("SCREENSHOTS") else { return };

@@ -24,7 +24,7 @@ fn variants(source: &str, name: &str) -> BTreeSet<String> {
 
 /// The reasons of the audit trail, from the first column of their table.
 pub(super) fn audit_reasons() -> BTreeSet<String> {
-    let page = read("docs/commands.md");
+    let page = read("docs/output.md");
     let (_, table) = page.split_once("| reasons | meaning |\n|---|---|\n").expect("the table of the reasons");
     let cells = table.lines().map_while(|row| row.strip_prefix("| ")?.split(" | ").next());
     cells.flat_map(|cell| cell.split('`').skip(1).step_by(2)).map(str::to_owned).collect()
@@ -32,7 +32,7 @@ pub(super) fn audit_reasons() -> BTreeSet<String> {
 
 #[test]
 fn every_reason_of_the_audit_trail_and_every_verdict_is_documented() {
-    let page = read("docs/commands.md");
+    let page = read("docs/output.md");
     assert_eq!(audit_reasons(), variants("crates/admission/src/verdict.rs", "Reason"));
     let section = page.split("\n## ").find(|section| section.starts_with("Verdicts")).expect("the section");
     let rows = section.lines().filter_map(|line| line.strip_prefix("| `")?.split('`').next());
@@ -41,7 +41,7 @@ fn every_reason_of_the_audit_trail_and_every_verdict_is_documented() {
 
 /// Every page, by its path in the repository.
 pub(super) fn pages() -> BTreeMap<String, String> {
-    let docs = ["docs", "docs/databases", "docs/tasks"].into_iter().flat_map(|folder| {
+    let docs = ["docs", "docs/databases", "docs/guide", "docs/tasks"].into_iter().flat_map(|folder| {
         let entries = std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(folder)).expect("a folder");
         let names = entries.map(|entry| entry.expect("an entry").file_name().into_string().expect("UTF-8"));
         names.filter(|name| name.ends_with(".md")).map(move |name| format!("{folder}/{name}"))
@@ -237,18 +237,6 @@ pub(super) fn sources(folder: &Path) -> Vec<PathBuf> {
         .flat_map(|path| if path.is_dir() { sources(&path) } else { vec![path] })
         .filter(|p| p.extension().is_some_and(|e| e == "rs"))
         .collect()
-}
-
-#[test]
-fn every_rule_of_lint_has_its_section_with_its_level() {
-    let page = read("docs/lint.md");
-    let sections: Vec<(&str, &str)> = page.split("\n## ").skip(1).filter_map(|section| section.split_once('\n')).collect();
-    let names: Vec<&str> = sections.iter().map(|(name, _)| *name).collect();
-    assert_eq!(names, rule::of(rules::Command::Lint).map(|rule| rule.name).collect::<Vec<_>>());
-    for (rule, (_, text)) in rule::of(rules::Command::Lint).zip(&sections) {
-        let level = format!("**{}.**", rule.level.as_str());
-        assert!(text.trim_start().to_lowercase().starts_with(&level), "{}: {}", rule.name, rule.level.as_str());
-    }
 }
 
 #[test]

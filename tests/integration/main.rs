@@ -22,6 +22,7 @@ mod new;
 mod online;
 mod plugin;
 mod readme;
+mod reference;
 mod released;
 mod scan;
 mod scene;

@@ -83,22 +83,33 @@ fn sources(folder: &Path) -> Vec<PathBuf> {
         .collect()
 }
 
-/// The metrics that the code exports. A histogram has three series.
-fn exported() -> BTreeSet<String> {
+pub(super) fn is_metric(text: &str) -> bool {
+    names(text) == BTreeSet::from([text.to_owned()])
+}
+
+/// The text of each source file that can export a metric, without its tests.
+pub(super) fn product_code() -> impl Iterator<Item = String> {
     // `guardian dashboard` only reads metrics, and the filter of the log names crates.
     let files = super::imports::PRODUCT.iter().flat_map(|folder| sources(&path(folder)));
     let files = files.filter(|file| !file.starts_with(path("src/dashboard")) && !file.ends_with("servers/log_filter.rs"));
-    let mut all = BTreeSet::new();
-    for file in files {
+    files.map(|file| {
         let source = std::fs::read_to_string(file).expect("a source");
-        let product: String = source.split("#[cfg(test)]").next().unwrap_or_default().split_whitespace().collect();
+        source.split("#[cfg(test)]").next().unwrap_or_default().to_owned()
+    })
+}
+
+/// The metrics that the code exports. A histogram has three series.
+fn exported() -> BTreeSet<String> {
+    let mut all = BTreeSet::new();
+    for code in product_code() {
+        let product: String = code.split_whitespace().collect();
         let mut before = "";
         for part in product.split('"') {
             // The call that the name is in: `HistogramOpts::new(`, or a function of ours.
             let call = before.get(before.len().saturating_sub(28)..).unwrap_or(before);
             let is_histogram = call.to_lowercase().contains("histogram");
             before = part;
-            if names(part) != BTreeSet::from([part.to_owned()]) {
+            if !is_metric(part) {
                 continue;
             }
             let endings: &[&str] = if is_histogram { &["_bucket", "_sum", "_count"] } else { &[""] };
@@ -193,22 +204,9 @@ fn alerts_dashboard_and_pages_name_no_metric_that_is_not_exported() {
     }
 }
 
-#[test]
-fn every_metric_that_is_exported_is_documented() {
-    let documented = names(&read(METRICS));
-    let undocumented: Vec<String> = exported()
-        .into_iter()
-        .filter(|name| !name.ends_with("_sum") && !name.ends_with("_count"))
-        .map(|name| name.strip_suffix("_bucket").unwrap_or(&name).to_owned())
-        .filter(|name| !documented.contains(name))
-        .collect();
-    assert_eq!(undocumented, [""; 0]);
-}
-
 /// Every new reason for a hold must be reported to somebody.
 #[test]
 fn every_reason_that_can_hold_a_set_has_an_alert() {
-    let page = read(RUNBOOK);
     let mut covered = BTreeMap::<String, Vec<String>>::new();
     for rule in rules() {
         let expression = text(&rule["expr"]);
@@ -230,8 +228,6 @@ fn every_reason_that_can_hold_a_set_has_an_alert() {
         // These hold nothing: two only occur in records, and the last one is a note.
         let told = matches!(hold, WaitReason::NoPolicy | WaitReason::NoHook | WaitReason::OtherBudget);
         assert_eq!(alerts, usize::from(!told), "{hold}: {covered:?}");
-        let has_section = matches!(hold, WaitReason::OnHold | WaitReason::PolicyNotApproved);
-        assert!(told || has_section || page.contains(&format!("`{hold}`")), "{hold} is not in the runbook");
     }
 }
 

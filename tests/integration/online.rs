@@ -398,7 +398,7 @@ fn the_keys_of_each_json_document_are_the_documented_ones() {
 
 /// Checks that a command's document has exactly the keys that the documentation lists.
 fn assert_documented(command: &str, document: &Value) {
-    let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/commands.md")).expect("the page");
+    let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/output.md")).expect("the page");
     // These are values in a document, not keys.
     let no_keys = ["ok", "failed", "skipped", "warning"];
     let row = page.lines().find(|line| line.starts_with(&format!("| `{command}` |"))).expect("its row");

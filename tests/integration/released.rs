@@ -215,10 +215,10 @@ fn every_flag_is_still_there() {
     }
 }
 
-/// Each line is a row of a table in `docs/commands.md`: a command or a field of the audit trail, and what belongs to it.
+/// Each line is a row of a table in `docs/output.md`: a command or a field of the audit trail, and what belongs to it.
 #[test]
 fn every_documented_key_of_the_output_is_still_there() {
-    let page = read("docs/commands.md");
+    let page = read("docs/output.md");
     for line in fixture("output.txt").lines() {
         let mut words = line.split(' ');
         let name = &words.next().expect("a name").replace('/', " ");
@@ -230,7 +230,7 @@ fn every_documented_key_of_the_output_is_still_there() {
             "simulate" => is_whole(&rows.collect::<String>()),
             _ => rows.any(is_whole),
         };
-        assert!(is_documented, "no row of docs/commands.md has all of: {line}");
+        assert!(is_documented, "no row of docs/output.md has all of: {line}");
     }
 }
 

@@ -17,7 +17,7 @@ fn page(path: &str) -> String {
 
 #[test]
 fn the_page_names_every_scenario() {
-    let page = page("docs/commands.md");
+    let page = page("docs/output.md");
     let section = page.split("\n## ").find(|section| section.starts_with("Simulations")).expect("the section");
     let cells = section.lines().filter_map(|line| line.strip_prefix("| ")?.split(" | ").next());
     let rows: BTreeSet<&str> = cells.flat_map(|cell| cell.split('`').skip(1).step_by(2)).collect();
@@ -43,7 +43,7 @@ fn json_and_yaml_are_one_document_whose_keys_are_documented() {
     let starts: Vec<&Value> = lines.iter().filter(|line| line["what"] == "run").map(|line| &line["atMs"]).collect();
     assert_eq!(starts, [1000, 3500, 8000, 16500], "with the doubled pauses of the policy's backoff");
 
-    let operations = page("docs/commands.md");
+    let operations = page("docs/output.md");
     let rows: String = operations.lines().filter(|line| line.starts_with("| `simulate`")).collect();
     let documented: BTreeSet<&str> = rows.split('`').skip(1).step_by(2).map(|word| word.trim_end_matches("[]")).collect();
     let held = guardian(

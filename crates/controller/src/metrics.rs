@@ -100,7 +100,7 @@ impl Metrics {
             )?,
             hook_lateness: histogram(
                 "guardian_hook_lateness_seconds",
-                "Time from the change that made a hook due to the start of its exec: reconciliation, claim, and wait for a free slot",
+                "Time from the change that made a hook due to its start",
                 // From the fastest possible reconciliation to an outage with thousands of pods.
                 &[0.003, 0.005, 0.007, 0.01, 0.015, 0.02, 0.03, 0.05, 0.1, 0.3, 1.0, 3.0, 10.0, 30.0, 100.0],
             )?,
@@ -111,7 +111,7 @@ impl Metrics {
             )?,
             collect_skipped: counters(
                 "guardian_collect_skipped_total",
-                "Skipped intervals of roles, metrics and lists of members, because too much was due",
+                "Intervals of checks and metrics that were skipped because too much was due",
                 &["probe"],
             )?,
             role_answers: counters("guardian_role_answers_total", "Results of the role command", &["answer"])?,
@@ -160,19 +160,19 @@ impl Metrics {
             )?,
             overdue: of_sets(
                 "guardian_task_overdue_timestamp_seconds",
-                "When the last success of a task becomes too old: the second time of its schedule after it",
+                "When a task becomes overdue: its second scheduled time after the last success",
                 GAUGE,
                 &["task"],
             )?,
             backup_succeeded: of_sets(
                 "guardian_backup_succeeded_timestamp_seconds",
-                "When the last successful backup, or the last successful proof of a restore, began",
+                "When the last successful run of a step of the backups began",
                 GAUGE,
                 &["step"],
             )?,
             backup_overdue: of_sets(
                 "guardian_backup_overdue_timestamp_seconds",
-                "When the last backup or proof becomes too old: the second time of its schedule after it",
+                "When a step of the backups becomes overdue: its second scheduled time after the last success",
                 GAUGE,
                 &["step"],
             )?,
@@ -220,7 +220,7 @@ impl Metrics {
             )?,
             guarded: of_sets(
                 "guardian_set_guarded",
-                "For StatefulSets that a policy selects: 1 if their template is guarded, 0 if nothing is written into it",
+                "1 if a StatefulSet that a policy selects is guarded, and otherwise 0",
                 GAUGE,
                 &[],
             )?,

@@ -142,7 +142,7 @@ fn report(view: &View<'_>, obstacle: Option<String>, decision: &mut Decision) {
     let repository = view.ledger.declared.as_ref().map_or("REPOSITORY", |declared| &declared.plan.repository);
     let why = format!(
         "the database has no data, and does not start. It is not restored by itself, because {}. To choose a backup, create the Job of \
-         docs/kubectl.md#restore-a-backup, or run `guardian restore dump {target} --backup ID --set-aside --secret {repository}`. To \
+         docs/guide/kubectl.md#restore-a-backup, or run `guardian restore dump {target} --backup ID --set-aside --secret {repository}`. To \
          start it empty, run `{accept}`",
         obstacle.trim_end_matches('.')
     );

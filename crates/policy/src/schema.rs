@@ -190,7 +190,7 @@ pub(super) struct Inject {
     pub(super) shell: Option<Spanned<String>>,
     /// Keep the guardian's emptyDir in memory, for nodes that mount other emptyDirs with `noexec`. Its files count for the pod's memory limit
     pub(super) in_memory: Option<bool>,
-    /// With `false`, the controller copies no program into [running pods](how-it-works.md#guarding-in-place), so a basic policy takes effect only with the next template change. Default: true
+    /// With `false`, the controller copies no program into [running pods](in-place.md), so a basic policy takes effect only with the next template change. Default: true
     pub(super) in_place: Option<bool>,
 }
 

@@ -8,6 +8,7 @@
 //! | `kind` | the kinds of problems, with their names, severities and effects |
 //! | `holds`, `rules` | the words for the guardian's holds, and for the findings of the built-in policies |
 //! | `causes` | which problem explains which other one |
+//! | `reference` | generates `docs/problems.md`, with a remedy for each kind |
 
 mod causes;
 mod entry;
@@ -15,6 +16,8 @@ mod holds;
 mod kind;
 mod one;
 mod patience;
+#[cfg(test)]
+mod reference;
 mod rules;
 
 pub(crate) use causes::link;

@@ -113,8 +113,7 @@ impl Audit {
     /// # Errors
     /// If `registry` already contains a metric of this name.
     pub fn start(out: impl Write + Send + 'static, registry: &Registry) -> Result<Self, prometheus::Error> {
-        let help = "Audit lines that did not fit into the buffer";
-        let dropped_total = counter(registry, "guardian_audit_lines_dropped_total", help)?;
+        let dropped_total = counter(registry, "guardian_audit_lines_dropped_total", "Lost lines of the audit trail")?;
         let trail = Arc::<Trail>::default();
         let read = Arc::clone(&trail);
         std::thread::spawn(move || write(out, &read));

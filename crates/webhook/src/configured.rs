@@ -34,10 +34,7 @@ impl Configured {
     /// # Errors
     /// If `registry` already contains metrics of these names.
     pub fn new(client: Client, name: &str, installation: &str, registry: &Registry) -> Result<Self, prometheus::Error> {
-        let there = Opts::new(
-            "guardian_webhook_configured",
-            "Whether the webhook configuration exists, by which API servers call the webhook",
-        );
+        let there = Opts::new("guardian_webhook_configured", "1 if the webhook configuration that `configuration` names exists");
         let there = registered(registry, IntGaugeVec::new(there, &["configuration"])?)?;
         let client = bounded(client);
         let notices = Notices::new(client.clone(), ("apps/v1", "Deployment"), installation, "guardian-webhook");

@@ -105,8 +105,12 @@ impl Webhook {
         )?;
         // From 0.1 ms, the time of a full rewrite, to 1 s. The API server waits for 2 s.
         let buckets = vec![0.0001, 0.0003, 0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 1.0];
-        let help = "Time from a review's last byte to its decision";
-        let seconds = histograms(registry, ("guardian_admission_seconds", "decision"), help, buckets)?;
+        let seconds = histograms(
+            registry,
+            ("guardian_admission_seconds", "decision"),
+            "Time from the last byte of a request to its decision",
+            buckets,
+        )?;
         let (large, denials) = (Mutex::new(()), Denials::default());
         Ok(Self {
             paths,

@@ -1,4 +1,4 @@
-//! Backups that a policy declares. The repository is set up with the manifests of docs/repositories.md.
+//! Backups that a policy declares. The repository is set up with the manifests of the guide.
 
 mod faults;
 mod life;
@@ -14,6 +14,8 @@ use guardian_e2e::{Done, Failure, Kubectl, Namespace, Outcome, eventually, names
 use crate::backups::bucket::{Bucket, with_bucket};
 use crate::backups::jobs::{WITHIN, patiently, start_once};
 
+const PAGE: &str = "docs/guide/kubectl.md";
+
 /// The namespaces that stand for `shop` and `backups` of the manual.
 pub(crate) struct Site<'a> {
     pub(crate) ns: &'a Namespace,
@@ -25,7 +27,7 @@ pub(crate) async fn with_site(name: &str, body: impl AsyncFnOnce(&Site<'_>) -> O
     with_bucket(async |bucket| {
         namespace::not_enabled_within(name, WITHIN, async |ns| {
             let site = Site { ns, bucket };
-            site.apply(&site.file("repositories", "repository.yaml")?).await?;
+            site.apply(&site.file("repository.yaml")?).await?;
             let ended = AssertUnwindSafe(Box::pin(body(&site))).catch_unwind().await;
             site.shell("kubectl delete --ignore-not-found --wait=false namespace/shop-proofs clusterrolebinding/guardian-repository-backups")
                 .await?;
@@ -47,9 +49,9 @@ impl Site<'_> {
         with_backups.iter().fold(text, |text, words| text.replace(words, &words.replace("backups", &self.bucket.ns.name)))
     }
 
-    /// A file that a page of the manual shows.
-    pub(crate) fn file(&self, page: &str, name: &str) -> Outcome<String> {
-        let page = read(&format!("docs/{page}.md"))?;
+    /// A file that the guide shows.
+    pub(crate) fn file(&self, name: &str) -> Outcome<String> {
+        let page = read(PAGE)?;
         let found = files(&page).find(|(found, _)| *found == name);
         Ok(self.localize(found.ok_or_else(|| Failure::Unexpected(format!("the manual has no file {name}")))?.1))
     }
@@ -60,8 +62,8 @@ impl Site<'_> {
 
     /// Enables the namespace, and allows it to use the repository.
     async fn enable(&self) -> Outcome {
-        self.apply(&self.file("kubectl", "namespace.yaml")?).await?;
-        self.apply(&self.file("repositories", "shop-backups.yaml")?).await
+        self.apply(&self.file("namespace.yaml")?).await?;
+        self.apply(&self.file("shop-backups.yaml")?).await
     }
 
     pub(crate) async fn shell(&self, line: &str) -> Outcome<Done> {

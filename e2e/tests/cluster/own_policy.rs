@@ -15,7 +15,7 @@ use crate::traffic::sends_to;
 async fn one_page_is_enough_for_consul() -> Outcome {
     namespace::not_enabled_within("own-consul", Duration::from_mins(20), async |ns| {
         let reader = Reader::new(ns)?;
-        reader.follow("write-a-policy.md").await?;
+        reader.follow("guide/write-a-policy.md").await?;
         prints(
             &reader,
             "kubectl -n shop set image statefulset consul consul=consul:1.12.0",

@@ -37,7 +37,7 @@ async fn install_prints_what_kustomize_makes_of_the_overlay() -> Outcome {
 #[tokio::test]
 async fn the_core_use_in_the_readme_works_as_written() -> Outcome {
     let page = read("README.md")?;
-    let section = page.split("\n## ").find(|section| section.starts_with("How you use it")).expect("the section");
+    let section = page.split("\n## ").find(|section| section.starts_with("Write your own policy")).expect("the section");
     // The user's name depends on the cluster. A kubelet does not always learn that a container was killed for its memory.
     let text = section
         .replace("examples/", &root().join("examples/").display().to_string())
@@ -80,7 +80,7 @@ async fn as_written(ns: &Namespace, command: &str) -> Outcome<Done> {
 
 #[tokio::test]
 async fn a_database_that_already_runs_comes_under_a_policy_as_written() -> Outcome {
-    let steps = commands(&read("docs/databases.md")?);
+    let steps = commands(&read("docs/guide/databases.md")?);
     assert!(steps.len() >= 9, "{steps:?}");
     let folder = tempfile::tempdir().map_err(|error| Failure::Run("a folder".to_owned(), error))?;
     let at = |name: &str| folder.path().join(name).display().to_string();

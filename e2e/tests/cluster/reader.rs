@@ -29,7 +29,7 @@ impl<'a> Reader<'a> {
     }
 
     pub(crate) async fn follow(&self, name: &str) -> Outcome {
-        let page = read(&format!("docs/tasks/{name}"))?;
+        let page = read(&format!("docs/{name}"))?;
         self.save_files(&page)?;
         self.follow_text(&page).await
     }

@@ -1,4 +1,4 @@
-//! Follows each page of `docs/tasks` as a reader does, and then checks that its goal was reached.
+//! Follows the pages on single tasks as a reader does, and then checks that its goal was reached.
 
 use std::fs;
 use std::time::Duration;
@@ -15,11 +15,8 @@ const ROWS: &str = "10000";
 #[test]
 fn every_page_is_followed_by_a_test() {
     for entry in fs::read_dir(root().join("docs/tasks")).unwrap() {
-        let name = entry.unwrap().file_name();
-        assert!(
-            concat!(include_str!("task_pages.rs"), include_str!("own_policy.rs")).contains(&format!("follow({name:?})")),
-            "no test follows {name:?}"
-        );
+        let call = format!("follow(\"tasks/{}\")", entry.unwrap().file_name().display());
+        assert!(include_str!("task_pages.rs").contains(&call), "no test calls {call}");
     }
 }
 
@@ -46,7 +43,7 @@ async fn after_a_rotation_only_the_new_password_works() -> Outcome {
     namespace::enabled_within("task-password", PAGE_TIME, async |ns| {
         let reader = Reader::new(ns)?;
         reader.guard_postgres(&postgres()?).await?;
-        reader.follow("rotate-a-password.md").await?;
+        reader.follow("tasks/rotate-a-password.md").await?;
         reader.has_all_rows("postgres-0", "").await?;
         let old = reader.sql("postgres-0", "password=change-me", "select 1").await;
         assert!(old.as_ref().is_err_and(|error| error.to_string().contains("password authentication failed")), "{old:?}");
@@ -73,7 +70,7 @@ async fn a_renewed_certificate_is_served_without_a_restart() -> Outcome {
         reader.guard_postgres(&manifests).await?;
         let before = container_id(&ns.ready("postgres-0").await?);
         reader.run(issue).await?;
-        reader.follow("renew-a-certificate.md").await?;
+        reader.follow("tasks/renew-a-certificate.md").await?;
         reader.run("kubectl -n shop exec postgres-0 -c postgres -- cat /tls/tls.crt | cmp - tls.crt").await?;
         // Both certificates are self-signed, so this client accepts only the new one.
         reader.has_all_rows("postgres-0", "sslmode=verify-full sslrootcert=/tls/tls.crt").await?;
@@ -90,7 +87,7 @@ async fn a_major_upgrade_loses_no_write_and_the_service_leads_to_the_new_version
         let reader = Reader::new(ns)?;
         reader.guard_postgres(&postgres()?).await?;
         ns.settled("postgres").await?;
-        reader.follow("upgrade-a-major-version.md").await?;
+        reader.follow("guide/major-upgrades.md").await?;
         reader.has_all_rows("postgres-0", "").await?;
         let version = reader.sql("postgres-0", "host=postgres", "show server_version").await?;
         assert!(version.starts_with("17."), "{version}");
@@ -99,18 +96,7 @@ async fn a_major_upgrade_loses_no_write_and_the_service_leads_to_the_new_version
     .await
 }
 
-/// The cluster has neither a mesh nor an autoscaler, so this shows only that the commands print what the pages say.
-#[tokio::test]
-async fn the_commands_for_meshes_and_autoscalers_work() -> Outcome {
-    namespace::enabled_within("task-beside", PAGE_TIME, async |ns| {
-        let reader = Reader::new(ns)?;
-        reader.guard_postgres(&postgres()?).await?;
-        reader.follow("service-mesh.md").await?;
-        reader.follow("autoscalers.md").await
-    })
-    .await
-}
-
+/// OpenShift runs pods like this.
 #[tokio::test]
 async fn a_restricted_pod_with_an_arbitrary_user_becomes_guarded() -> Outcome {
     let user = 1_000_680_000;
@@ -128,7 +114,7 @@ async fn a_restricted_pod_with_an_arbitrary_user_becomes_guarded() -> Outcome {
         let patched = format!("kubectl patch --local -f cache.yaml -o yaml -p '{restricted}'");
         reader.run(&format!("{patched} | kubectl -n shop apply -f -")).await?;
         eventually("Redis answers", async || ns.kubectl.exec("cache-0", &["redis-cli", "-e", "ping"]).await).await?;
-        reader.follow("openshift.md").await?;
+        reader.run("guardian guard -n shop cache --restart --yes").await?;
         assert!(is_guarded(&ns.kubectl.get("statefulset", "cache").await?));
         Ok(())
     })

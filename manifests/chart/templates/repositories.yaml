@@ -1,4 +1,4 @@
-{{- /* The objects that docs/repositories.md shows, for each repository in the values. */}}
+{{- /* The objects that docs/guide/kubectl.md shows, for each repository in the values. */}}
 {{- define "guardian.binding" }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -50,7 +50,7 @@ impl Backups {
         let (secrets, name) = (self.set.cluster.api::<Secret>(home), &restic.secret);
         if matches!(call(format!("find the Secret {name}"), secrets.get_metadata_opt(name)).await, Ok(None)) {
             return Err(format!(
-                "there is no Secret {name} in {home}, so nothing was changed: docs/backups.md shows how to create it"
+                "there is no Secret {name} in {home}, so nothing was changed: docs/guide/getting-started.md shows how to create it"
             )
             .into());
         }
@@ -87,7 +87,7 @@ pub(super) async fn needs_key(Member { set, policy, manifest, .. }: &Member, rep
     if !repository.settings.namespaces.contains(&set.namespace) {
         let namespace = &set.namespace;
         return Err(format!(
-            "an administrator has to allow {namespace} to use the repository {wanted}, as docs/repositories.md shows"
+            "an administrator has to allow {namespace} to use the repository {wanted}, as docs/guide/kubectl.md shows"
         )
         .into());
     }

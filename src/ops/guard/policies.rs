@@ -71,7 +71,7 @@ fn require_growth(existing: &Policy, grow_to: Option<u64>, rules: Option<&str>) 
 
 fn require_plain_restart(policy: &Policy) -> Result<(), Failure> {
     if policy.prepares_data() {
-        let page = "follow \"A database that already runs\" in docs/databases.md";
+        let page = "follow \"A database that already runs\" in docs/guide/databases.md";
         return Err(
             format!("policy {} creates the cluster itself, so its first restart needs more steps: {page}", policy.name).into()
         );

@@ -1,4 +1,4 @@
-//! How much one command reads from manifests. `docs/commands.md` states these limits.
+//! How much one command reads from manifests. `docs/output.md` states these limits.
 
 use guardian_policy::tree::Limits;
 

@@ -26,7 +26,7 @@ const ASKED_AGAIN_AFTER: SignedDuration = SignedDuration::from_secs(5);
 const USUAL_START: SignedDuration = SignedDuration::from_secs(30);
 /// A step begins a moment after its Job was created, by the clock of another node.
 const CLOCKS_DIFFER: SignedDuration = SignedDuration::from_secs(5);
-const SET_UP: &str = "An administrator sets that up as docs/repositories.md shows";
+const SET_UP: &str = "An administrator sets that up as docs/guide/kubectl.md shows";
 
 pub(super) struct Obstacles<'a> {
     cluster: &'a Cluster,

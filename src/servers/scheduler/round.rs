@@ -159,7 +159,7 @@ impl<'a> Scheduler<'a> {
             round.archived.insert(format!("{namespace}/{set}"));
         }
         let missing =
-            || Err(format!("there is no repository {repository}. An administrator sets it up as docs/repositories.md shows"));
+            || Err(format!("there is no repository {repository}. An administrator sets it up as docs/guide/kubectl.md shows"));
         let definition = match round.definitions.get(repository).cloned().unwrap_or_else(missing) {
             Ok(definition) => definition,
             Err(why) => return refusal(why),

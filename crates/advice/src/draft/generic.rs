@@ -12,7 +12,7 @@ use super::{Draft, Objects, config_map};
 const ABOUT: &str = "\
 This policy has no scripts. It updates and drains one pod at a time, broken pods first, and `guardian history` shows why pods have crashed.
 It waits only for the readiness probe, so it does not know whether a member has caught up, or which one is the primary.
-It makes no backups, and protects neither a PVC nor the namespace from deletion. To add hooks, see docs/tasks/write-a-policy.md.";
+It makes no backups, and protects neither a PVC nor the namespace from deletion. To add hooks, see docs/guide/write-a-policy.md.";
 
 /// What a user can switch on by removing the `#` in front of the lines that have no space after it.
 const GROWTH: &str = r#"# The volume grows when it is 80 % full. That needs a StorageClass with allowVolumeExpansion, and costs money up to `max`.

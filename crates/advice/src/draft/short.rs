@@ -17,8 +17,7 @@ use super::{Choice, Objects, config_map, failover, head, services, with_example}
 use crate::lint;
 
 /// What a basic policy does for a single pod.
-const SINGLE: &str =
-    "This policy never changes the data. It reports when writes fail or the volume is lost. Writes pause while the pod restarts.";
+const SINGLE: &str = "This policy reports when writes fail or the volume is lost. Writes pause while the pod restarts.";
 
 /// A policy with `from`.
 pub(super) struct Short {

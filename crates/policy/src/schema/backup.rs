@@ -22,7 +22,7 @@ pub(crate) struct Backup {
     pub(crate) keep: Option<Spanned<Keep>>,
     /// For PostgreSQL: the days within which [any moment](point-in-time.md) can be restored, such as `7d`
     pub(crate) point_in_time: Option<Spanned<Scalar>>,
-    /// If `true`, a database without data [waits for its newest backup](kubectl.md#come-back-after-a-loss) instead of starting empty
+    /// If `true`, a database without data [waits for its newest backup](guide/kubectl.md#come-back-after-a-loss) instead of starting empty
     pub(crate) restore_if_empty: Option<Spanned<bool>>,
     /// How long a backup or a proof may take. Default: 6h
     pub(crate) timeout: Option<Spanned<Time>>,

@@ -10,11 +10,15 @@ use super::patience::{AFTER_REPAIR, AFTER_RESTART, AFTER_WAIT};
 use super::{holds, rules};
 
 macro_rules! kinds {
-    ($($(#[$comment:meta])* $variant:ident = $name:literal,)*) => {
+    ($(#[doc = $meaning:literal] $variant:ident = $name:literal,)*) => {
+        /// The kinds without a parameter, each with its meaning.
+        #[cfg(test)]
+        pub(super) const PLAIN: &[(Kind, &str)] = &[$((Kind::$variant, $meaning)),*];
+
         /// What is wrong. The name of a kind is a part of IDs, so it never changes.
         #[derive(Clone, Debug, PartialEq, Eq)]
         pub enum Kind {
-            $($(#[$comment])* $variant,)*
+            $(#[doc = $meaning] $variant,)*
             /// A volume or the memory runs out.
             Shortage(Shortage),
             /// The guardian cannot do something that is due.

@@ -3,7 +3,7 @@
 use guardian_policy::finding::Severity::{self, Error, Warning};
 
 pub(super) struct Rule {
-    name: &'static str,
+    pub(super) name: &'static str,
     pub(super) severity: Severity,
     pub(super) facts: &'static str,
     pub(super) impact: &'static str,
@@ -18,7 +18,7 @@ const EMPTIES: &str = "The database will not survive its next restart.";
 const STALE: &str = "Clients of this replica read old data.";
 const LOCKED_OUT: &str = "Clients that use this password cannot log in.";
 
-const RULES: [Rule; 33] = [
+pub(super) const RULES: [Rule; 33] = [
     rule("archive-fails", Warning, "`archive_command` fails or hangs, so the server keeps all WAL.", FILLS),
     rule("binary-logs-fill-volume", Warning, "Binary logs fill more than a quarter of the volume.", FILLS),
     rule(

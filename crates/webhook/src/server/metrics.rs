@@ -21,15 +21,15 @@ impl Metrics {
         // From 0.1 ms to 2 s, after which the API server gives up. Answering a review takes well under a millisecond.
         let buckets = vec![0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.1, 0.5, 2.0];
         let seconds =
-            HistogramOpts::from(opts("guardian_http_request_duration_seconds", "From the head of a request to its answer."));
+            HistogramOpts::from(opts("guardian_http_request_duration_seconds", "Time from a request's head to its answer."));
         let closed = opts(
             "guardian_http_connections_closed_total",
-            "Connections that the server closed: handshake (failed or too slow), client (without a certificate that is served), header, request, answer (too slow), idle, room (for a new one).",
+            "Connections that the server closed, by `reason`: handshake (failed or too slow), client (without a certificate that is served), header, request, answer (too slow), idle, room (for a new one).",
         );
-        let requests = opts("guardian_http_requests_total", "Requests answered, by HTTP status.");
+        let requests = opts("guardian_http_requests_total", "Answered requests, by their HTTP status in `code`.");
         let panics = opts("guardian_http_panics_total", "Requests that ended in a panic and were answered 500.");
-        let connections = opts("guardian_http_connections", "Connections open.");
-        let bytes = opts("guardian_http_body_bytes", "Bytes of request bodies held.");
+        let connections = opts("guardian_http_connections", "Open connections.");
+        let bytes = opts("guardian_http_body_bytes", "Bytes of the requests in progress.");
         Ok(Self {
             requests: registered(registry, IntCounterVec::new(requests, &["code"])?)?,
             seconds: registered(registry, Histogram::with_opts(seconds.buckets(buckets))?)?,

@@ -18,8 +18,8 @@ async fn a_deleted_namespace_comes_back_from_git_with_its_data() -> Outcome {
                 [ns.name.clone(), format!("{}-proofs", ns.name)].map(|namespace| json!({"server": "*", "namespace": namespace}));
             app.change("appproject", &json!({"destinations": own})).await?;
             let database = databases::postgres();
-            app.write("namespace.yaml", &site.file("kubectl", "namespace.yaml")?)?;
-            app.write("backups.yaml", &site.file("repositories", "shop-backups.yaml")?)?;
+            app.write("namespace.yaml", &site.file("namespace.yaml")?)?;
+            app.write("backups.yaml", &site.file("shop-backups.yaml")?)?;
             app.write("database.yaml", &site.manifests(&database, "prove: false").await?)?;
             app.sync().await?;
             site.fill(&database).await?;

@@ -53,12 +53,13 @@ async fn one_command_guards_a_database_and_proves_its_first_backup() -> Outcome 
     .await
 }
 
-/// The commands of the page's last step change the installation, so `alone::notifications` runs them.
+/// The commands of the first page's last step change the installation, so `alone::notifications` runs them.
 #[tokio::test]
-async fn getting_started_works_as_written() -> Outcome {
-    let page = read("docs/getting-started.md")?;
-    let tutorial =
+async fn getting_started_and_the_guide_on_backups_work_as_written() -> Outcome {
+    let page = read("docs/guide/getting-started.md")?;
+    let first_steps =
         page.split("## Guard a database").nth(1).and_then(|rest| rest.split("## Hear of").next()).expect("the tutorial");
+    let tutorial = first_steps.to_owned() + &read("docs/guide/backups.md")?;
     with_bucket(async |bucket| {
         namespace::not_enabled_within("tutorial", WITHIN, async |ns| {
             let reader = Reader::new(ns)?;
@@ -69,10 +70,13 @@ async fn getting_started_works_as_written() -> Outcome {
                 .replace("$ kubectl create namespace", "$ true")
                 .replace("examples/", &root().join("examples/").display().to_string())
                 .replace("$ guardian guard", "$ guardian guard --yes")
+                .replace("$ guardian restore dump", "$ guardian restore dump --yes")
+                .replace("cronjob/shop", &format!("cronjob/{}", ns.name))
                 .replace("-n backups", &format!("-n {home}"))
                 // The test's bucket already has a Secret with the page's name.
                 .replace("generic restic", "generic bucket")
-                .replace("backups/restic", &format!("{home}/bucket --skip-isolation-test"));
+                .replace("--backup-secret", "--skip-isolation-test --backup-secret")
+                .replace("backups/restic", &format!("{home}/bucket"));
             let followed = reader.follow_text(&text).await;
             let schedule = format!("guardian backup schedule -n shop {SET} --secret {home}/bucket");
             followed.and(reader.run(&format!("{schedule} | kubectl delete --wait=false -f -")).await)

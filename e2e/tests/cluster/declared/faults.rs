@@ -85,7 +85,7 @@ async fn a_second_cluster_with_the_same_manifests_gets_none_of_the_data() -> Out
         site.install(&manifests).await?;
         assert_waits(site, "give its repository another `source`").await?;
 
-        site.apply(&site.file("repositories", "repository.yaml")?.replace("source: production", "source: staging")).await?;
+        site.apply(&site.file("repository.yaml")?.replace("source: production", "source: staging")).await?;
         until_at_rest(site.ns, SET).await?;
         assert_eq!(site.ask(&databases::postgres(), "select to_regclass('orders') is null").await?.trim(), "t");
         site.until_first("postgres.first-backup").await?;

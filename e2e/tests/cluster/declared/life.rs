@@ -3,17 +3,16 @@
 use guardian_e2e::Outcome;
 use guardian_e2e::page::read;
 
-use super::with_site;
+use super::{PAGE, with_site};
 use crate::reader::Reader;
 
 #[tokio::test]
 async fn a_database_lives_its_whole_life_with_kubectl_alone() -> Outcome {
     with_site("life", async |site| {
-        let page = site.localize(&read("docs/kubectl.md")?);
+        let page = site.localize(&read(PAGE)?);
         assert!(!page.contains("$ guardian"), "the page needs the command");
         let reader = Reader::new(site.ns)?;
         reader.save_files(&page)?;
-        reader.save("shop-backups.yaml", &site.file("repositories", "shop-backups.yaml")?)?;
         let annotated = "kind: StatefulSet\nmetadata:\n  annotations: {stateful-guardian.io/policy: postgres-policy}\n";
         reader.save(
             "statefulset.yaml",

@@ -27,12 +27,12 @@ async fn the_chart_sets_up_a_repository_on_a_pvc_from_which_a_database_comes_bac
         site.apply(&site.shell(&render).await?.ok()?.stdout).await?;
         let has_volume = "kubectl -n backups wait cronjob/restic-init --for=create && kubectl -n backups get cronjob/restic-init -o yaml | grep claimName";
         eventually("the template has the PVC", async || site.shell(has_volume).await?.ok()).await?;
-        let page = read("docs/repositories.md")?;
-        site.shell(scripts_after(&page, "Create the repository").last().unwrap_or(&"false")).await?.ok()?;
+        let page = read(super::PAGE)?;
+        site.shell(scripts_after(&page, "Set up a repository").last().unwrap_or(&"false")).await?.ok()?;
 
         let database = databases::postgres();
         let manifests = site.manifests(&database, "keep: {daily: 1}").await?;
-        site.apply(&site.file("kubectl", "namespace.yaml")?).await?;
+        site.apply(&site.file("namespace.yaml")?).await?;
         site.ns.kubectl.with_input(&["apply", "-f", "-"], &manifests).await?.ok()?;
         site.fill(&database).await?;
         site.until_first("postgres.first-proof").await?;
@@ -73,7 +73,7 @@ async fn a_tenant_reaches_neither_the_credentials_nor_the_backups_of_another_nam
             other.kubectl.with_input(&["apply", "-f", "-"], &manifests).await?.ok()?;
             neighbour.until_event("Warning", "may not use the repository").await?;
             let both = format!("[{}, {}]", site.ns.name, other.name);
-            site.apply(&site.file("repositories", "repository.yaml")?.replace(&format!("[{}]", site.ns.name), &both)).await?;
+            site.apply(&site.file("repository.yaml")?.replace(&format!("[{}]", site.ns.name), &both)).await?;
             neighbour.until_event("Normal", "RoleBinding guardian-backups").await?;
             let bind = format!("kubectl -n shop create rolebinding guardian-backups --clusterrole=guardian-backups --serviceaccount={home}:restic");
             neighbour.shell(&bind).await?.ok()?;
@@ -99,7 +99,7 @@ async fn guard_writes_the_key_and_a_new_secret_of_the_pods_needs_no_step() -> Ou
         site.shell(&format!("{} | kubectl -n shop apply -f -", database.manifests)).await?.ok()?;
         site.ns.settled("postgres").await?;
         site.ask(&database, database.fill).await?;
-        site.apply(&site.file("repositories", "shop-backups.yaml")?).await?;
+        site.apply(&site.file("shop-backups.yaml")?).await?;
         site.shell("guardian guard -n shop postgres --backup-secret backups/restic --yes").await?.ok()?;
         site.until_first("postgres.first-proof").await?;
 

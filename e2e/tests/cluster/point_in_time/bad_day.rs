@@ -75,12 +75,12 @@ async fn the_steps_of_the_manual_restore_across_promotions_with_restic_and_postg
 async fn a_dump_opens_beside_the_database_and_a_moment_beside_a_newer_major_version() -> Outcome {
     with_archive(async |bucket, ns| {
         run(bucket, ns, "backup create").await?.ok()?;
-        let page = read("docs/restore.md")?
+        let page = read("docs/guide/backups.md")?
             .replace("-U shop -d shop", "-Ushop -dpostgres")
             .replace(" shop", &format!(" {}", ns.name))
             .replace("backups/restic", &format!("{}/restic --skip-isolation-test", bucket.ns.name));
         sql(ns, FIRST, "update orders set note = 'changed'").await?;
-        let shown = types(&format!("set -e\n{}", scripts_after(&page, "Open a backup beside the database").concat())).await?;
+        let shown = types(&format!("set -e\n{}", scripts_after(&page, "Get single tables back").concat())).await?;
         assert!(shown.contains("1\tfirst\n"), "{shown}");
         assert_eq!(bucket.count().await?, 1);
 
