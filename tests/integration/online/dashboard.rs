@@ -22,6 +22,8 @@ fn the_pages_show_what_status_and_history_tell() {
     }
     assert!(!start.body.contains("cannot be read"), "nothing was refused: {}", start.body);
 
+    // The first page does not wait for the metrics.
+    Open::start("GET", &format!("{}live/sets/shop/redis", dashboard.address), None, "").until("redis_connected_clients");
     let set = http::get(&format!("{}sets/shop/redis", dashboard.address));
     assert_eq!(set.status, 200);
     for words in [
