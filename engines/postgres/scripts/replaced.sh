@@ -18,7 +18,13 @@ has_streamed_up_to() {
     and received_tli >= $timeline and flushed_lsn >= '$1' and current_setting('primary_conninfo') !~ 'password'")" = 1 ]
 }
 
+# A failover that is called off leaves its `fence` running, which would disconnect this standby again. Its timeout ends the wait.
+wait_for_fence() {
+  while grep -qs GUARDIAN_HOOK=fence /proc/[0-9]*/environ; do sleep 0.1; done
+}
+
 rejoin_as_standby() {
+  wait_for_fence
   wait_for_primary
   goal=$(ask_primary 'select pg_current_wal_flush_lsn()')
   has_streamed_up_to 0/0 || reconnect

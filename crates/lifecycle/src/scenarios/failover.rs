@@ -54,12 +54,11 @@ fn advance(current: &OpenEpisode<'_>) -> Option<Next> {
     let timeout = view.policy.and_then(|policy| policy.hooks.fence.as_ref()).map(|fence| signed(fence.timeout));
     // A pod on a dead node would be asked for minutes.
     let given_up = later(current.episode.opened, timeout.unwrap_or_default() + MARGIN);
+    let superseded = |why| HookEnd { record: current.record(current.run(), Verdict::Superseded, why), unknown: true };
     let over = match current.advance() {
         Some(HookState::Ended(over)) => *over,
-        _ if is_fence && (view.now >= given_up || view.ledger.outage.failover.is_none()) => HookEnd {
-            record: current.record(current.run(), Verdict::Superseded, "the pod did not respond in time"),
-            unknown: true,
-        },
+        _ if is_fence && view.now >= given_up => superseded("the pod did not respond in time"),
+        _ if is_fence && view.ledger.outage.failover.is_none() => superseded("the failover has ended without this answer"),
         Some(HookState::Continues(next)) => return Some(next),
         None => return is_fence.then_some(Next::Wait { until: given_up }),
     };
