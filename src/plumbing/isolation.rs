@@ -72,7 +72,7 @@ pub(crate) fn require_passed(pod: &Pod) -> Result<(), Failure> {
         "" => "its isolation test has failed",
         message => message.trim().trim_start_matches("guardian: "),
     };
-    Err(format!("the copy was not started: {why}. {ADVICE}").into())
+    Err(format!("the database was not started, because {why}. {ADVICE}").into())
 }
 
 /// Prints a warning unless the test shows that a sandbox is isolated.

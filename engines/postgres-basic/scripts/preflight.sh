@@ -25,7 +25,7 @@ report_reserve() {
   obstacle=$(why_never_a_reserve)
   shortage=$(why_no_room_for_reserve)
   if [ -n "$obstacle" ]; then
-    result=". The guardian keeps no spare file there for a full disk, because $obstacle"
+    result=". This pod gets no reserve, because $obstacle"
   elif [ -n "$shortage" ]; then
     result=", and has no room for a reserve: $shortage"
   else

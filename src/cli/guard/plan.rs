@@ -65,7 +65,7 @@ fn show_in_place(member: &Member) {
             "    It is not checked whether the nodes can run the guardian's image then: a quota leaves no room for a pod."
         );
     } else {
-        anstream::println!("    They then need the guardian's image, which a small pod tries on their nodes now.");
+        anstream::println!("    The pods then need the guardian's image. A small pod tests now that their nodes can run it.");
     }
     if let Some(loss) = &member.outlook.loss {
         say!("Warning: {loss}");

@@ -26,7 +26,9 @@ pub(super) fn show_template(member: &Member, when: &str) {
     let Member { set, policy, .. } = member;
     anstream::println!("  - {when}, the pods of {} get the runner from their template, and:", set.name());
     if policy.hooks.init.is_some() {
-        anstream::println!("    The hook init before each start, which can keep the server from starting.");
+        anstream::println!(
+            "    The hook init, which runs before each start, and can refuse it, as for data that the server cannot open."
+        );
     }
     if policy.hooks.pre_stop.is_some() {
         anstream::println!("    The hook preStop before each stop.");

@@ -11,8 +11,8 @@ use crate::cli::flags::job::AsRestoreJob;
 use crate::cli::flags::target::{self, Target, WithoutVolumes, new_name};
 use crate::cli::output::confirm::confirm;
 use crate::ops::backup::beside::{self, EmptyCopy};
-use crate::ops::backup::remote;
 use crate::ops::backup::restore::{Chosen, Request, Scope};
+use crate::ops::backup::{remote, schedule};
 use crate::plumbing::connection::Connection;
 use crate::plumbing::failure::Failure;
 use crate::plumbing::messages::printable;
@@ -83,7 +83,9 @@ impl Args {
         }
         self.target.open(connection, async |set| {
             if self.aside.set_aside {
-                return Box::pin(set_aside::run(self, set)).await;
+                Box::pin(set_aside::run(self, set.clone())).await?;
+                self.warn_if_unscheduled(&set).await;
+                return Ok(());
             }
             let scope = Scope { database: self.database.clone(), replaces: self.replace };
             let is_into_copy = self.into_copy.as_deref() == Some(set.uid());
@@ -91,9 +93,25 @@ impl Args {
             let runner = Runner::of(set).await?;
             match &self.to {
                 Some(name) => Box::pin(self.open_beside(&runner, request, name)).await,
-                None => Box::pin(self.restore(&runner, &request)).await,
+                None => {
+                    Box::pin(self.restore(&runner, &request)).await?;
+                    self.warn_if_unscheduled(&runner.set).await;
+                    Ok(())
+                }
             }
         })
+    }
+
+    /// The loss of a namespace ends its backups, although their CronJobs remain. With `--secret`, the Job's log has this warning.
+    async fn warn_if_unscheduled(&self, set: &Set) {
+        let has_restored_it = self.job.flags.secret.is_none() && self.into_copy.is_none() && !self.preview;
+        if has_restored_it && schedule::announcements(set).await.is_ok_and(|found| found.is_empty()) {
+            say!(
+                "Warning: StatefulSet {} has no schedule of backups. If it had one before its namespace was lost, apply those manifests \
+                 again, or repeat `guardian guard` with --backup-secret.",
+                set.name()
+            );
+        }
     }
 
     async fn open_beside(&self, original: &Runner, request: Request, name: &str) -> Result<(), Failure> {

@@ -70,7 +70,9 @@ impl Backups {
                 _ if has_succeeded => report(&format!("a {step} has already succeeded")),
                 None => report(&format!("the existing schedule has no CronJob {home}/{name}, so no {step} is run now")),
                 Some(cron_job) => {
-                    report(&format!("the first {step} runs"));
+                    report(&format!(
+                        "the first {step} runs in the Job {home}/{name}-first, which continues if you interrupt this command"
+                    ));
                     let flags = if self.manifests.is_empty() { OTHER_FLAGS } else { "" };
                     let again = format!("The database is guarded. Remove the cause, and run this command again{flags}");
                     remote::run_now(cluster, cron_job, &report).await.map_err(|error| format!("{error}. {again}"))?;

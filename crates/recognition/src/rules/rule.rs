@@ -51,7 +51,7 @@ rules! {
         "Write it as the message says."
     SCRIPT_SYNTAX "script-syntax" Warning [Lint]
         "The shell on this machine cannot parse the script, so it probably fails in the pod."
-        "Correct the script. `guardian check -f` tests it with the pod's own shell."
+        "Correct the script. `guardian check` tests it with the pod's own shell."
     WRONG_DATABASE "wrong-database" Error [Lint]
         "The scripts of a built-in policy work only in the container of their own database. The webhook does not write such a policy into \
          a StatefulSet of another database."

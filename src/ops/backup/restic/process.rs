@@ -25,7 +25,12 @@ const BUFFER: usize = 256 << 10;
 const UNREACHABLE: &str = ". It cannot connect to the repository. If a NetworkPolicy restricts the Job, name the port in --egress-ports \
     or in the repository's `egressPorts`, and behind a Service its targetPort. restic says";
 /// Words in restic's messages, each with the advice for them.
-const HINTS: [(&str, &str); 3] = [
+const HINTS: [(&str, &str); 4] = [
+    (
+        "specify repository location",
+        ". Add `--secret NAMESPACE/NAME` with the Secret of the backups if this command has that flag, or set RESTIC_REPOSITORY and restic's \
+         other variables. restic says",
+    ),
     ("dial tcp", UNREACHABLE),
     (
         "bucket does not exist",
