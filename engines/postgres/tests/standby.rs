@@ -50,12 +50,9 @@ fn a_standby_that_a_switchover_points_at_a_pod_meanwhile_returns_to_the_service_
 
 #[test]
 fn a_standby_reconnects_only_after_the_fence_of_a_cancelled_failover_has_ended() {
-    let start_fence = r#"
-        mkfifo "$PGDATA/fence"
-        GUARDIAN_HOOK=fence sh -c 'echo started > "$0"; read -r _ < "$0"' "$PGDATA/fence" > /dev/null 2>&1 &
-        read -r _ < "$PGDATA/fence""#;
-    let end_fence = r#"if [ -p "$PGDATA/fence" ]; then record 'the fence ends'; echo > "$PGDATA/fence"; rm "$PGDATA/fence"; fi"#;
-    let pod = rejoin().env("ROUNDS_WITHOUT_STREAM", "1").stub("pg_isready", start_fence).stub("sleep", end_fence);
+    let end_fence = "if [ -e /proc/7/environ ]; then record 'the fence ends'; rm /proc/7/environ; fi";
+    let pod =
+        rejoin().env("ROUNDS_WITHOUT_STREAM", "1").file("/proc/7/environ", "GUARDIAN_HOOK=fence\0").stub("sleep", end_fence);
     pod.run().succeeds().calls_in_order(&["the fence ends", FOLLOWS]);
 }
 
