@@ -133,7 +133,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: certs
-        image: stateful-guardian:0.5.0-dev
+        image: stateful-guardian:0.5.0
         args: [certs]
         env:
         - name: GUARDIAN_INSTALLATION

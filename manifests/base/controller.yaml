@@ -56,7 +56,7 @@ spec:
             app.kubernetes.io/name: guardian-controller
       containers:
       - name: controller
-        image: stateful-guardian:0.5.0-dev
+        image: stateful-guardian:0.5.0
         args: [controller]
         env:
         - name: GUARDIAN_INSTALLATION

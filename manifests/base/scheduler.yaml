@@ -133,7 +133,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: scheduler
-        image: stateful-guardian:0.5.0-dev
+        image: stateful-guardian:0.5.0
         args: [scheduler]
         env:
         - name: GUARDIAN_INSTALLATION

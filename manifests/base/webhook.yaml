@@ -173,7 +173,7 @@ spec:
             app.kubernetes.io/name: guardian-webhook
       containers:
       - name: webhook
-        image: stateful-guardian:0.5.0-dev
+        image: stateful-guardian:0.5.0
         args: [webhook]
         env:
         - name: GUARDIAN_INSTALLATION
@@ -183,7 +183,7 @@ spec:
               fieldPath: metadata.namespace
         # The image from which guarded pods get the runner, which is the webhook's own. In production, both are pinned by digest.
         - name: GUARDIAN_IMAGE
-          value: stateful-guardian:0.5.0-dev
+          value: stateful-guardian:0.5.0
         ports:
         - name: https
           containerPort: 8443

@@ -19,7 +19,7 @@ use crate::plumbing::manifests::Document;
 #[command(after_help = "Examples:
   guardian inject -f statefulset.yaml --policy policy.yaml
   guardian inject -f examples/redis -o diff
-  helm template redis ./chart | guardian inject -f - --policy policy.yaml --image registry.example.com/stateful-guardian:0.5.0-dev | kubectl apply -f -")]
+  helm template redis ./chart | guardian inject -f - --policy policy.yaml --image registry.example.com/stateful-guardian:0.5.0 | kubectl apply -f -")]
 pub(super) struct Args {
     #[command(flatten)]
     manifests: Files,

@@ -18,7 +18,7 @@ use crate::plumbing::failure::Failure;
 #[command(after_help = "Examples:
   guardian install | kubectl apply -f -
   guardian install --network-policies | kubectl apply -f -
-  guardian install --image registry.example.com/stateful-guardian:0.5.0-dev -n guardian > guardian.yaml")]
+  guardian install --image registry.example.com/stateful-guardian:0.5.0 -n guardian > guardian.yaml")]
 pub(super) struct Args {
     /// The guardian's image, as the nodes can pull it (default: the one that was published with this command)
     #[arg(long, value_parser = image)]

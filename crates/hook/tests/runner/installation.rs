@@ -36,7 +36,7 @@ fn install_leaves_all_that_the_pod_needs_for_any_user() {
         r#"{"uid":"0f1e2d3c","name":"redis-sts-1","namespace":"shop","set":"redis-sts","ordinal":1,"service":"redis"}"#
     );
     let version = Command::new(pod.path("guardian-hook")).arg("version").output().unwrap();
-    assert_eq!(String::from_utf8(version.stdout).unwrap(), "guardian-hook 0.5.0-dev protocol 1\n");
+    assert_eq!(String::from_utf8(version.stdout).unwrap(), "guardian-hook 0.5.0 protocol 1\n");
 }
 
 #[test]
