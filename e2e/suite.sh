@@ -156,7 +156,7 @@ case ${1:-} in
   other-losses) e2e/cluster/databases.sh galera mysql mongodb && e2e/restic/install.sh && e2e/nextest.sh "$other_losses" ;;
   hardened) e2e/cluster/databases.sh postgres && e2e/hardened/install.sh && e2e/restic/install.sh && e2e/nextest.sh "$(modules hardened)" ;;
   volumes) e2e/cluster/databases.sh postgres && e2e/nextest.sh "$(modules volumes)" && one_at_a_time "binary(alone) and $volumes" ;;
-  lost-node) e2e/cluster/databases.sh postgres && one_at_a_time "$lost_node" ;;
+  lost-node) e2e/cluster/databases.sh postgres && e2e/restic/install.sh && one_at_a_time "$lost_node" ;;
   kubelet) e2e/cluster/databases.sh postgres-basic && e2e/restic/install.sh && one_at_a_time "$kubelet" ;;
   disruptions) one_at_a_time "$disruptions" ;;
   installation) one_at_a_time "$installation" ;;

@@ -1,8 +1,11 @@
 //! The node of a PostgreSQL primary is cut off from the network, while the server on it keeps running. The guardian cannot stop
 //! that server, so the policy has to prove that it acknowledges nothing any more.
 
+use std::path::Path;
+use std::time::Duration;
+
 use guardian_e2e::drill::Drill;
-use guardian_e2e::{Failure, Kubectl, Namespace, Outcome, Violation, eventually, installation, node};
+use guardian_e2e::{Done, Failure, Kubectl, Namespace, Outcome, Violation, eventually, installation, node, shell_within};
 use guardian_ledger::Verdict;
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
@@ -57,8 +60,12 @@ async fn lose_the_node_of_the_primary(ns: &Namespace) -> Outcome {
     move_the_guardian_away(ns, &lost).await?;
     strand_clients_beside(ns, &primary).await?;
 
+    let folder = tempfile::tempdir().map_err(|error| Failure::Unexpected(error.to_string()))?;
+    with_repository(folder.path(), &format!("restic init && guardian backup base -n {} postgres", ns.name)).await?;
+
     cut_off(&lost).await?;
     let failed_over = async {
+        stores_the_log_of_the_successor(ns, folder.path()).await?;
         ns.until_history_says("postgres", &format!("was promoted in place of {}", primary.name_any())).await?;
         // Writes go on without the node.
         ns.writes_go_on(Namespace::CLIENTS, 10).await
@@ -67,6 +74,21 @@ async fn lose_the_node_of_the_primary(ns: &Namespace) -> Outcome {
     reconnect(ns, &lost).await?;
     failed_over?;
     ns.replaced(&primary).await.map(drop)
+}
+
+async fn with_repository(folder: &Path, line: &str) -> Outcome<Done> {
+    let variables = "export RESTIC_REPOSITORY=$PWD/repository RESTIC_CACHE_DIR=$PWD/cache RESTIC_PASSWORD=test";
+    shell_within(folder, &format!("{variables}; {line}"), Duration::from_mins(3)).await?.ok()
+}
+
+/// A scheduled run that begins with the lost primary does not leave the log to the next run.
+async fn stores_the_log_of_the_successor(ns: &Namespace, folder: &Path) -> Outcome {
+    let done =
+        with_repository(folder, &format!("guardian backup log -n {} postgres --expect-log '*/4 * * * * UTC'", ns.name)).await?;
+    expect(
+        done.stderr.contains("the primary has changed during the run"),
+        &format!("the run has waited for the lost pod: {done:?}"),
+    )
 }
 
 /// Starts a second pod like that of the drill's clients, which writes other numbers directly to this pod.

@@ -9,6 +9,7 @@ use tempfile::TempDir;
 use crate::ops::backup::postgres::pod::ReplayPod;
 use crate::ops::backup::postgres::replay::{Replayer, Target};
 use crate::ops::backup::postgres::repository::{InRestic, Repository as _};
+use crate::ops::backup::postgres::server::InPod;
 use crate::ops::backup::postgres::store;
 use crate::ops::backup::restic::Restic;
 use crate::plumbing::failure::Failure;
@@ -29,14 +30,16 @@ impl Archive {
         let repository = InRestic { restic: Restic::create(directory.path()).await?, of: set.full_name() };
         let this = Self { runner: Runner::of(set).await?, repository, _directory: directory };
         say!("Making a base backup.");
-        let (archiver, archive) = store::begin(&this.runner, &this.repository).await?;
+        let primary = InPod::primary(&this.runner).await?;
+        primary.keep_log_in_standbys().await;
+        let (archiver, archive) = store::begin(primary, &this.repository).await?;
         archiver.base(archive).await?;
         Ok(this)
     }
 
     /// Stores the log, and returns the moment of its mark.
     pub(super) async fn store_log(&self) -> Result<Timestamp, Failure> {
-        let (archiver, mut archive) = store::begin(&self.runner, &self.repository).await?;
+        let (archiver, mut archive) = store::begin(InPod::primary(&self.runner).await?, &self.repository).await?;
         Ok(archiver.log(&mut archive).await?.mark.time)
     }
 

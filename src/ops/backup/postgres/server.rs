@@ -2,13 +2,16 @@
 
 use std::time::Duration;
 
+use futures::future::join_all;
 use guardian_backup::postgres::keep::{self, SHARE};
 use guardian_backup::postgres::{self, Facts};
+use guardian_cluster::set_view::SetView;
 use guardian_lifecycle::command::{self, Command, Refused};
 use guardian_objects::names;
 use guardian_policy::tasks::DUMP;
 use guardian_policy::{Hook, Policy, Program, Target, When};
 use tokio::io::DuplexStream;
+use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use crate::ops::backup::{dump, task};
@@ -22,6 +25,8 @@ const QUESTION: Duration = Duration::from_mins(1);
 
 /// A pod that has just become ready gets its role some seconds later.
 const LABELLING: Wait = Wait::within(Duration::from_secs(30));
+/// How often a long run looks whether its pod is still the primary.
+const LOOK_FOR_SUCCESSOR: Duration = Duration::from_secs(3);
 
 /// A step of the script, as the variables with which it runs.
 pub(crate) struct Step(pub(super) Vec<(&'static str, String)>);
@@ -73,7 +78,7 @@ pub(crate) struct InPod<'r> {
 }
 
 impl<'r> InPod<'r> {
-    pub(super) async fn primary(runner: &'r Runner) -> Result<Self, Failure> {
+    pub(crate) async fn primary(runner: &'r Runner) -> Result<Self, Failure> {
         let is_decided = async || {
             let view = runner.set.observe().await?;
             let pods = &view.observed().pods;
@@ -89,10 +94,66 @@ impl<'r> InPod<'r> {
         Ok(Self { runner, ordinal: *pods.first().ok_or(why)? })
     }
 
+    pub(super) const fn runner(self) -> &'r Runner {
+        self.runner
+    }
+
+    /// Runs `work`, and cancels `stop` once another pod has taken over as the primary. A step on a lost node would wait for its timeout otherwise.
+    pub(super) async fn until_replaced<T>(self, stop: &CancellationToken, work: impl Future<Output = T>) -> T {
+        let mut work = Box::pin(work);
+        loop {
+            let look = async {
+                sleep(LOOK_FOR_SUCCESSOR).await;
+                self.has_successor().await
+            };
+            tokio::select! {
+                ended = &mut work => return ended,
+                is_replaced = Box::pin(look) => if is_replaced {
+                    stop.cancel();
+                    return work.await;
+                },
+            }
+        }
+    }
+
+    async fn has_successor(self) -> bool {
+        let Ok(view) = self.runner.set.observe().await else { return false };
+        let primaries = view.observed().pods.iter().filter(|(_, pod)| pod.role.as_deref() == Some("primary"));
+        let ordinals = Vec::from_iter(primaries.map(|(ordinal, _)| *ordinal));
+        !ordinals.is_empty() && !ordinals.contains(&self.ordinal)
+    }
+
+    async fn describe(self, view: &SetView) -> Result<keep::Server, Failure> {
+        let disks = view.observed().disks.iter().filter(|disk| disk.ordinal == self.ordinal);
+        let largest = disks.map(|disk| disk.capacity.unwrap_or(disk.request)).max();
+        Ok(keep::Server::read(&self.ask(Step::new("describe")).await?)?.within_claim(largest))
+    }
+
+    /// Has this server keep its share of the log. Returns its system identifier, if it has answered.
+    pub(super) async fn keep_log(self) -> Option<String> {
+        let server = async { self.describe(&self.runner.set.observe().await?).await };
+        let server = server.await.inspect_err(warn_of_kept_log).ok()?;
+        if let Some(megabytes) = server.change() {
+            self.keep(Some(megabytes)).await.unwrap_or_else(|error| warn_of_kept_log(&error));
+        }
+        Some(server.identity)
+    }
+
+    /// A standby has to keep its log too, because it may be the primary of the next run.
+    pub(crate) async fn keep_log_in_standbys(self) {
+        let Ok(view) = self.runner.set.observe().await.inspect_err(warn_of_kept_log) else { return };
+        let standbys = view.observed().pods.iter().filter(|(ordinal, pod)| **ordinal != self.ordinal && pod.deleted.is_none());
+        join_all(standbys.map(|(&ordinal, _)| Self { ordinal, ..self }.keep_log())).await;
+    }
+
     async fn keep(self, megabytes: Option<u64>) -> Result<(), Failure> {
         let value = megabytes.map(|megabytes| megabytes.to_string()).unwrap_or_default();
         self.ask(Step::new("keep").with("GUARDIAN_MEGABYTES", value)).await.map(drop)
     }
+}
+
+fn warn_of_kept_log(error: &Failure) {
+    say!("Warning: wal_keep_size may be too low: {error}");
 }
 
 impl Server for InPod<'_> {
@@ -110,13 +171,8 @@ impl Server for InPod<'_> {
 async fn servers(runner: &Runner) -> Result<Vec<(InPod<'_>, Result<keep::Server, Failure>)>, Failure> {
     postgres::require_postgres(&runner.policy)?;
     let view = runner.set.observe().await?;
-    let describe = async |pod: InPod<'_>| {
-        let disks = view.observed().disks.iter().filter(|disk| disk.ordinal == pod.ordinal);
-        let largest = disks.map(|disk| disk.capacity.unwrap_or(disk.request)).max();
-        Ok(keep::Server::read(&pod.ask(Step::new("describe")).await?)?.within_claim(largest))
-    };
     let pods = runner.set.object.ordinals().map(|ordinal| InPod { runner, ordinal });
-    Ok(futures::future::join_all(pods.map(async |pod| (pod, describe(pod).await))).await)
+    Ok(join_all(pods.map(async |pod| (pod, pod.describe(&view).await))).await)
 }
 
 /// Fails unless every server can be archived, and says how much log each will keep. It changes nothing.
@@ -130,23 +186,6 @@ pub(crate) async fn check(runner: &Runner) -> Result<(), Failure> {
         }
     }
     Ok(())
-}
-
-/// Has each server keep its share of the log. A standby needs that too, because it may be the primary of the next run. Returns the
-/// system identifier of this primary, if it has answered.
-pub(super) async fn keep_log(primary: InPod<'_>) -> Result<Option<String>, Failure> {
-    let mut identity = None;
-    for (pod, server) in servers(primary.runner).await? {
-        if pod.ordinal == primary.ordinal {
-            identity = server.as_ref().ok().map(|server| server.identity.clone());
-        }
-        let kept = match server.map(|server| server.change()) {
-            Ok(Some(megabytes)) => pod.keep(Some(megabytes)).await,
-            unchanged => unchanged.map(drop),
-        };
-        kept.unwrap_or_else(|error| say!("Warning: wal_keep_size may be too low: {error}"));
-    }
-    Ok(identity)
 }
 
 /// Resets what `keep_log` has set.

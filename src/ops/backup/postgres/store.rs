@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use guardian_backup::copy::FirstPod;
 use guardian_backup::loss::compare_with_repository;
-use guardian_backup::postgres::{Archive, BaseSchedule};
+use guardian_backup::postgres::{Archive, BaseSchedule, Log};
 use guardian_backup::stored::Hosts;
 use guardian_ledger::backup_steps::{self, BASE, LOG, MERGE};
 use guardian_objects::quantity::counted;
@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::archiver::{self, Archiver};
 use super::repository::{InRestic, Repository as _};
-use super::server::{self, InPod};
+use super::server::InPod;
 use crate::ops::backup::damage;
 use crate::ops::backup::restic::{self, Restic};
 use crate::ops::backup::step::{self, Settings, unless_stopped};
@@ -23,22 +23,20 @@ use crate::plumbing::runner::Runner;
 use crate::plumbing::set::Set;
 use crate::plumbing::signals::Signals;
 
-/// The time in which a switchover usually ends, or a replaced pod is back.
-const RESTART: Duration = Duration::from_secs(20);
+/// How long a scheduled run tries again. That outlasts a switchover, a restart, and a failover with the default wait.
+const PERSISTENCE: Duration = Duration::from_secs(45);
+const BETWEEN_ATTEMPTS: Duration = Duration::from_secs(2);
 
 /// Stores the log that the repository lacks, and records the window. It fails unless that window has grown.
 pub(crate) async fn log(set: &Set, settings: &Settings) -> Result<String, Failure> {
     let (began, mut window) = (now(), None);
     let ended = step::interruptible(LOG, settings.timeout, async |stop| {
         let runner = Runner::of(set.clone()).await?;
-        let repository = InRestic::new(set.full_name(), stop);
-        let attempt = async || {
-            let (archiver, mut archive) = begin(&runner, &repository).await?;
-            let log = archiver.log(&mut archive).await?;
-            Ok((archive, log))
-        };
+        let attempt = async || store_log(&runner, &stop.child_token()).await;
         let is_scheduled = !settings.schedules.is_empty();
-        let (archive, log) = if is_scheduled { with_second_chance(stop, attempt).await? } else { attempt().await? };
+        let (primary, archive, log) = if is_scheduled { persistently(stop, attempt).await? } else { attempt().await? };
+        // This comes last, so that a pod on a lost node does not keep the log from being stored.
+        stop.run_until_cancelled(Box::pin(primary.keep_log_in_standbys())).await;
         window = Some(archive.last_window(set.uid()));
         let explain = |why: String| damage::quoting_stored(&why, format!("the log is stored, but {why}"));
         let grown = archive.growing_window(set.uid()).map_err(explain)?;
@@ -52,6 +50,19 @@ pub(crate) async fn log(set: &Set, settings: &Settings) -> Result<String, Failur
         damage::note(&mut ledger.state, &ended, began);
     });
     recorded.await.and(ended)
+}
+
+/// One attempt to store the log. It cancels `stop` if the primary changes meanwhile.
+async fn store_log<'r>(runner: &'r Runner, stop: &CancellationToken) -> Result<(InPod<'r>, Archive, Log), Failure> {
+    let repository = InRestic::new(runner.set.full_name(), stop);
+    let primary = InPod::primary(runner).await?;
+    let store = async {
+        let (archiver, mut archive) = begin(primary, &repository).await?;
+        let log = archiver.log(&mut archive).await?;
+        Ok((primary, archive, log))
+    };
+    let stored: Result<_, Failure> = primary.until_replaced(stop, store).await;
+    stored.map_err(|error| if stop.is_cancelled() { "the primary has changed during the run".into() } else { error })
 }
 
 /// Begins a run now, and one each minute for the rest of the period. A failure or a signal ends that.
@@ -72,16 +83,24 @@ pub(crate) async fn each_minute(period: Duration, run: impl AsyncFn() -> Result<
     }
 }
 
-/// Repeats an attempt once, unless the repository is at fault. A switchover or an update ends the sessions of the run that it meets,
-/// which must not raise an alarm.
-async fn with_second_chance<T>(stop: &CancellationToken, attempt: impl AsyncFn() -> Result<T, Failure>) -> Result<T, Failure> {
-    let error = match Box::pin(attempt()).await {
-        Err(error) if !restic::has_caused(&error) && !damage::has_caused(&error) && !stop.is_cancelled() => error,
-        ended => return ended,
-    };
-    say!("Trying again in {} s: {error}", RESTART.as_secs());
-    stop.run_until_cancelled(sleep(RESTART)).await.ok_or(error)?;
-    Box::pin(attempt()).await
+/// Repeats an attempt for a while, unless the repository is at fault. A switchover, a failover or an update ends the sessions of the run
+/// that it meets. That must neither raise an alarm, nor leave the log to the next run.
+async fn persistently<T>(stop: &CancellationToken, attempt: impl AsyncFn() -> Result<T, Failure>) -> Result<T, Failure> {
+    let mut first_failure = None;
+    loop {
+        let error = match Box::pin(attempt()).await {
+            Err(error) if !restic::has_caused(&error) && !damage::has_caused(&error) && !stop.is_cancelled() => error,
+            ended => return ended,
+        };
+        let since = first_failure.get_or_insert_with(|| {
+            say!("Trying again for {} s: {error}", PERSISTENCE.as_secs());
+            Instant::now()
+        });
+        if since.elapsed() >= PERSISTENCE {
+            return Err(error);
+        }
+        stop.run_until_cancelled(sleep(BETWEEN_ATTEMPTS)).await.ok_or(error)?;
+    }
 }
 
 /// Makes a base backup, unless `schedule` says that none is due. Then it merges the log of finished days.
@@ -98,7 +117,9 @@ pub(crate) async fn base(set: &Set, settings: &Settings, schedule: Option<BaseSc
     }
     let made = settings.run(set, BASE, async |stop| {
         let (runner, repository) = (settings.runner(set).await?, InRestic::new(set.full_name(), stop));
-        let (archiver, before) = begin(&runner, &repository).await?;
+        let primary = InPod::primary(&runner).await?;
+        stop.run_until_cancelled(Box::pin(primary.keep_log_in_standbys())).await;
+        let (archiver, before) = begin(primary, &repository).await?;
         archive = archiver.base(before).await?;
         let explain = |why: String| damage::quoting_stored(&why, format!("the base backup is useless, because {why}"));
         let window = archive.growing_window(set.uid()).map_err(explain)?;
@@ -123,13 +144,13 @@ async fn merge(set: &Set, settings: &Settings, archive: &Archive) -> Result<(), 
     merged.await.map(drop)
 }
 
-/// Finds the primary, has the servers keep their log, and lists the archive.
+/// Has the primary keep its log, and lists the archive.
 pub(crate) async fn begin<'a>(
-    runner: &'a Runner,
+    primary: InPod<'a>,
     repository: &'a InRestic,
 ) -> Result<(Archiver<'a, InRestic, InPod<'a>>, Archive), Failure> {
-    let (set, primary) = (&runner.set, InPod::primary(runner).await?);
-    let identity = unless_stopped(repository.stop(), server::keep_log(primary)).await?;
+    let set = &primary.runner().set;
+    let identity = unless_stopped(repository.stop(), async { Ok(primary.keep_log().await) }).await?;
     repository.restic.share_damage(set).await?;
     let archive = repository.archive().await?;
     if let Some(identity) = identity.filter(|identity| archive.identities().all(|(known, _)| known != identity)) {
@@ -168,17 +189,22 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn only_the_first_failure_of_a_server_gets_a_second_chance() {
-        for (failures, is_damage, expected) in
-            [(0, false, (true, 1)), (1, false, (true, 2)), (2, false, (false, 2)), (1, true, (false, 1))]
-        {
+    async fn a_failing_server_is_tried_again_at_once_and_for_a_while_but_a_damaged_repository_is_not() {
+        for (failures, is_damage, expected) in [
+            (0, false, (true, 0)),
+            (1, false, (true, 2)),
+            (16, false, (true, 32)),
+            (99, false, (false, 46)),
+            (1, true, (false, 0)),
+        ] {
+            let began = Instant::now();
             let attempts = Cell::new(0);
             let attempt = async || {
                 attempts.update(|count| count + 1);
                 if attempts.get() > failures { Ok(()) } else { Err(damage::failure(is_damage, "it has failed".to_owned())) }
             };
-            let ended = with_second_chance(&CancellationToken::new(), attempt).await;
-            assert_eq!((ended.is_ok(), attempts.get()), expected, "{failures} failures");
+            let ended = persistently(&CancellationToken::new(), attempt).await;
+            assert_eq!((ended.is_ok(), began.elapsed().as_secs()), expected, "{failures} failures");
         }
     }
 }
