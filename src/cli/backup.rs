@@ -16,7 +16,7 @@ use guardian_ledger::backup_steps::{self, BACKUP, BASE, LOG};
 
 use crate::cli::flags::backup::{ClusterName, ProofFlags, RateLimit, StepFlags};
 use crate::cli::flags::target::Target;
-use crate::ops::backup::postgres::{server, store};
+use crate::ops::backup::postgres::{runs, server, store};
 use crate::ops::backup::step::Settings;
 use crate::ops::backup::{self, create, direct, prove, restic};
 use crate::plumbing::connection::{Connection, runtime};
@@ -178,7 +178,7 @@ pub(super) fn run(command: &Command, connection: &Connection) -> Result<(), Fail
                 let set = set.reread().await?;
                 unless_shut_down(&set, &settings, LOG, store::log(&set, &settings)).await
             };
-            store::each_minute(period.unwrap_or_default(), run).await
+            runs::each_minute(period.unwrap_or_default(), run).await
         }),
         Command::Base { target, if_due, weekly, rate_limit, step } => target.open(connection, async |set| {
             let schedule = if_due.as_deref().map(|times| BaseSchedule { times, is_weekly: *weekly });

@@ -34,6 +34,9 @@ pub(super) struct Args {
     /// Scan only this namespace
     #[arg(short, long, conflicts_with = "files")]
     namespace: Option<String>,
+    /// Scan every namespace, which is the default
+    #[arg(short = 'A', long = "all-namespaces", conflicts_with_all = ["namespace", "files"])]
+    _all_namespaces: bool,
     /// File or directory (recursively) with manifests, or `-` for standard input; repeatable
     #[arg(short = 'f', long = "filename", value_name = "PATH")]
     files: Vec<PathBuf>,

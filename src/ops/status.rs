@@ -54,6 +54,9 @@ pub(crate) async fn read(
     let harmful =
         schedules::harmful_proofs(cluster, &names, set).await.into_iter().filter(|found| found.severity == Severity::Error);
     status.problems.extend(harmful.map(|found| format!("{}: {}; {}", found.subject, found.message, found.remedy)));
+    if let (Some(namespace), Some(set)) = (namespace, set) {
+        status.problems.extend(schedules::without_rights(cluster, namespace, set).await);
+    }
     let mut progress = Progress::start();
     let installed = (approvals.as_ref(), image.as_deref());
     let reads = stream::iter(&namespaces).map(|one| of_namespace(cluster, one, set, installed));

@@ -1,15 +1,18 @@
-//! Finds the CronJobs of backups, and those among them whose proofs would delete their original.
+//! Finds the CronJobs of backups, and those among them that cannot run, or whose proofs would delete their original.
 
 use std::collections::BTreeSet;
 
 use guardian_backup::copy::ClusterInfo;
 use guardian_backup::copy::earlier_proofs::Proven;
 use guardian_backup::rescheduling;
+use guardian_ledger::backup_steps::BACKUP;
 use guardian_objects::CronJob;
 use guardian_recognition::rules::{Finding, rule};
+use k8s_openapi::api::batch;
 use k8s_openapi::api::rbac::v1::RoleBinding;
-use kube::ResourceExt as _;
 use kube::api::ListParams;
+use kube::{Api, ResourceExt as _};
+use serde_json::json;
 
 use super::cluster::Cluster;
 use super::copy::storage_classes;
@@ -35,6 +38,24 @@ pub(crate) async fn cron_jobs_for(cluster: &Cluster, namespace: &str) -> Result<
         found.extend(cluster.read_all::<CronJob>("CronJobs", &home, &all).await?);
     }
     Ok(found)
+}
+
+/// A warning if the CronJob for the dumps of a StatefulSet has lost its RoleBinding, as when the namespace was created again. Its Jobs
+/// then fail, and cannot record that. Only the default name is looked for, and only as far as the caller may list CronJobs.
+pub(crate) async fn without_rights(cluster: &Cluster, namespace: &str, set: &str) -> Option<String> {
+    let name = format!("{namespace}-{set}-{BACKUP}");
+    let by_name = ListParams::default().fields(&format!("metadata.name={name}"));
+    let found = Api::<batch::v1::CronJob>::all(cluster.client.clone()).list(&by_name).await.ok()?;
+    let cron_job = CronJob::from_json(json!(found.items.first()?));
+    let account = (cron_job.namespace().to_owned(), name);
+    let has_rights = accounts_with_rights_in(cluster, namespace).await.ok()?.contains(&account);
+    (rescheduling::is_for(&cron_job, namespace, set) && !has_rights).then(|| {
+        format!(
+            "StatefulSet {set} is not backed up, because its CronJob {}/{} has no RoleBinding in {namespace}. Apply the manifests of the \
+             backups again, or repeat `guardian guard` with --backup-secret",
+            account.0, account.1
+        )
+    })
 }
 
 /// Reports the harmful proofs of one StatefulSet, or of all in these namespaces. What cannot be read becomes a note.

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use guardian_e2e::drill::Drill;
-use guardian_e2e::{Done, Failure, Kubectl, Namespace, Outcome, Violation, eventually, installation, node, shell_within};
+use guardian_e2e::{Failure, Kubectl, Namespace, Outcome, Violation, eventually, installation, node, shell_within};
 use guardian_ledger::Verdict;
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
@@ -65,7 +65,9 @@ async fn lose_the_node_of_the_primary(ns: &Namespace) -> Outcome {
 
     cut_off(&lost).await?;
     let failed_over = async {
-        stores_the_log_of_the_successor(ns, folder.path()).await?;
+        // A scheduled run that begins with the lost primary stores the log of its successor.
+        let store_log = format!("guardian backup log -n {} postgres --expect-log '*/4 * * * * UTC'", ns.name);
+        with_repository(folder.path(), &store_log).await?;
         ns.until_history_says("postgres", &format!("was promoted in place of {}", primary.name_any())).await?;
         // Writes go on without the node.
         ns.writes_go_on(Namespace::CLIENTS, 10).await
@@ -76,19 +78,9 @@ async fn lose_the_node_of_the_primary(ns: &Namespace) -> Outcome {
     ns.replaced(&primary).await.map(drop)
 }
 
-async fn with_repository(folder: &Path, line: &str) -> Outcome<Done> {
+async fn with_repository(folder: &Path, line: &str) -> Outcome {
     let variables = "export RESTIC_REPOSITORY=$PWD/repository RESTIC_CACHE_DIR=$PWD/cache RESTIC_PASSWORD=test";
-    shell_within(folder, &format!("{variables}; {line}"), Duration::from_mins(3)).await?.ok()
-}
-
-/// A scheduled run that begins with the lost primary does not leave the log to the next run.
-async fn stores_the_log_of_the_successor(ns: &Namespace, folder: &Path) -> Outcome {
-    let done =
-        with_repository(folder, &format!("guardian backup log -n {} postgres --expect-log '*/4 * * * * UTC'", ns.name)).await?;
-    expect(
-        done.stderr.contains("the primary has changed during the run"),
-        &format!("the run has waited for the lost pod: {done:?}"),
-    )
+    shell_within(folder, &format!("{variables}; {line}"), Duration::from_mins(3)).await?.ok().map(drop)
 }
 
 /// Starts a second pod like that of the drill's clients, which writes other numbers directly to this pod.

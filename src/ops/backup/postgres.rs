@@ -7,6 +7,7 @@
 //! | `repository` | the archive in restic, and how its log is read |
 //! | `archiver` | one run of the log, one base backup, and the merging of finished days |
 //! | `store` | the commands that run these, and record them in the ledger |
+//! | `runs` | when the runs of the log begin, try again, and give up |
 //! | `replay`, `pod` | the steps of `replay.sh`, and the pod in which they run |
 //! | `rescue` | the log on the volumes of servers that do not run |
 //! | `source` | which archive and which moment a user means |
@@ -29,6 +30,7 @@ pub(crate) mod replay;
 pub(crate) mod repository;
 mod rescue;
 pub(crate) mod restore;
+pub(crate) mod runs;
 pub(crate) mod server;
 pub(crate) mod source;
 mod sparse;

@@ -9,7 +9,7 @@ use tempfile::TempDir;
 use crate::ops::backup::postgres::pod::ReplayPod;
 use crate::ops::backup::postgres::replay::{Replayer, Target};
 use crate::ops::backup::postgres::repository::{InRestic, Repository as _};
-use crate::ops::backup::postgres::server::InPod;
+use crate::ops::backup::postgres::server::{self, InPod};
 use crate::ops::backup::postgres::store;
 use crate::ops::backup::restic::Restic;
 use crate::plumbing::failure::Failure;
@@ -31,7 +31,7 @@ impl Archive {
         let this = Self { runner: Runner::of(set).await?, repository, _directory: directory };
         say!("Making a base backup.");
         let primary = InPod::primary(&this.runner).await?;
-        primary.keep_log_in_standbys().await;
+        server::keep_log_in_standbys(&this.runner).await;
         let (archiver, archive) = store::begin(primary, &this.repository).await?;
         archiver.base(archive).await?;
         Ok(this)

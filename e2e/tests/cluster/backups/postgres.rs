@@ -139,7 +139,13 @@ async fn a_single_pod_outgrows_its_disk_and_is_backed_up_and_proven_and_restored
                 // The fast growth may have raised a warning, which ends after a minute without growth.
                 until_status(ns, SET, "").await?;
                 check_metrics(&jobs).await?;
-                until_only(&jobs.copy(), "").await
+                until_only(&jobs.copy(), "").await?;
+
+                let binding = format!("guardian:{}:{}", jobs.home.name, jobs.name("backup"));
+                ns.kubectl.run(&["delete", "rolebinding", &binding]).await?.ok()?;
+                let status = guardian_e2e::guardian(&["status", "-n", &ns.name, SET]).await?;
+                assert!(status.stderr.contains("is not backed up"), "{status:?}");
+                Ok(())
             })
             .await
         })

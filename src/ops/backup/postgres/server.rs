@@ -1,5 +1,6 @@
 //! The steps of `server.sh` in a running server. They are not recorded as runs, so they wait for no dump, and no update waits for them.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures::future::join_all;
@@ -11,7 +12,7 @@ use guardian_objects::names;
 use guardian_policy::tasks::DUMP;
 use guardian_policy::{Hook, Policy, Program, Target, When};
 use tokio::io::DuplexStream;
-use tokio::time::sleep;
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use crate::ops::backup::{dump, task};
@@ -25,8 +26,8 @@ const QUESTION: Duration = Duration::from_mins(1);
 
 /// A pod that has just become ready gets its role some seconds later.
 const LABELLING: Wait = Wait::within(Duration::from_secs(30));
-/// How often a long run looks whether its pod is still the primary.
-const LOOK_FOR_SUCCESSOR: Duration = Duration::from_secs(3);
+/// How long the standbys may take to answer. One that hangs must not delay the next run.
+const STANDBYS: Duration = Duration::from_secs(20);
 
 /// A step of the script, as the variables with which it runs.
 pub(crate) struct Step(pub(super) Vec<(&'static str, String)>);
@@ -98,31 +99,6 @@ impl<'r> InPod<'r> {
         self.runner
     }
 
-    /// Runs `work`, and cancels `stop` once another pod has taken over as the primary. A step on a lost node would wait for its timeout otherwise.
-    pub(super) async fn until_replaced<T>(self, stop: &CancellationToken, work: impl Future<Output = T>) -> T {
-        let mut work = Box::pin(work);
-        loop {
-            let look = async {
-                sleep(LOOK_FOR_SUCCESSOR).await;
-                self.has_successor().await
-            };
-            tokio::select! {
-                ended = &mut work => return ended,
-                is_replaced = Box::pin(look) => if is_replaced {
-                    stop.cancel();
-                    return work.await;
-                },
-            }
-        }
-    }
-
-    async fn has_successor(self) -> bool {
-        let Ok(view) = self.runner.set.observe().await else { return false };
-        let primaries = view.observed().pods.iter().filter(|(_, pod)| pod.role.as_deref() == Some("primary"));
-        let ordinals = Vec::from_iter(primaries.map(|(ordinal, _)| *ordinal));
-        !ordinals.is_empty() && !ordinals.contains(&self.ordinal)
-    }
-
     async fn describe(self, view: &SetView) -> Result<keep::Server, Failure> {
         let disks = view.observed().disks.iter().filter(|disk| disk.ordinal == self.ordinal);
         let largest = disks.map(|disk| disk.capacity.unwrap_or(disk.request)).max();
@@ -137,13 +113,6 @@ impl<'r> InPod<'r> {
             self.keep(Some(megabytes)).await.unwrap_or_else(|error| warn_of_kept_log(&error));
         }
         Some(server.identity)
-    }
-
-    /// A standby has to keep its log too, because it may be the primary of the next run.
-    pub(crate) async fn keep_log_in_standbys(self) {
-        let Ok(view) = self.runner.set.observe().await.inspect_err(warn_of_kept_log) else { return };
-        let standbys = view.observed().pods.iter().filter(|(ordinal, pod)| **ordinal != self.ordinal && pod.deleted.is_none());
-        join_all(standbys.map(|(&ordinal, _)| Self { ordinal, ..self }.keep_log())).await;
     }
 
     async fn keep(self, megabytes: Option<u64>) -> Result<(), Failure> {
@@ -186,6 +155,22 @@ pub(crate) async fn check(runner: &Runner) -> Result<(), Failure> {
         }
     }
     Ok(())
+}
+
+/// A standby has to keep its log too, because it may be the primary of the next run.
+pub(crate) async fn keep_log_in_standbys(runner: &Runner) {
+    let Ok(view) = runner.set.observe().await.inspect_err(warn_of_kept_log) else { return };
+    let standbys = view.observed().pods.iter().filter(|(_, pod)| pod.role.as_deref() != Some("primary") && pod.deleted.is_none());
+    let kept = join_all(standbys.map(|(&ordinal, _)| InPod { runner, ordinal }.keep_log()));
+    if timeout(STANDBYS, kept).await.is_err() {
+        warn_of_kept_log(&format!("a standby has not answered within {} s", STANDBYS.as_secs()).into());
+    }
+}
+
+/// The UIDs of the pods with the role of the primary. There are none if the pods cannot be read.
+pub(super) async fn primaries(runner: &Runner) -> BTreeSet<String> {
+    let Ok(view) = runner.set.observe().await else { return BTreeSet::new() };
+    view.observed().pods.values().filter(|pod| pod.role.as_deref() == Some("primary")).map(|pod| pod.uid.clone()).collect()
 }
 
 /// Resets what `keep_log` has set.
