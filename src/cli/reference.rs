@@ -1,5 +1,7 @@
 //! Generates `docs/commands.md` from the help. `UPDATE_EXPECT=1 cargo test --workspace --lib cli::reference` rewrites it.
 
+use std::collections::BTreeMap;
+
 use clap::{Arg, Command};
 use expect_test::expect_file;
 
@@ -14,6 +16,9 @@ The commands use your kubeconfig and your permissions. The `--help` of each one 
 On your `PATH` as `kubectl-guardian`, the command is the plugin `kubectl guardian`. A link named `kubectl_complete-guardian` completes the plugin's arguments.
 ";
 
+/// An argument that so many commands have is explained only once.
+const COMMON_FROM: usize = 3;
+
 fn row(argument: &Arg) -> String {
     let short = argument.get_short().map(|short| format!("-{short}, ")).unwrap_or_default();
     let help = argument.get_help().map(ToString::to_string).unwrap_or_default();
@@ -24,29 +29,64 @@ fn row(argument: &Arg) -> String {
     format!("| {} |\n", cells.map(|cell| cell.replace('|', "\\|")).join(" | "))
 }
 
-fn table<'a>(arguments: impl Iterator<Item = &'a Arg>) -> String {
-    let is_shown = |argument: &&Arg| !argument.is_hide_set() && !["help", "version"].contains(&argument.get_id().as_str());
-    let rows: String = arguments.filter(is_shown).map(row).collect();
+fn table(rows: impl Iterator<Item = String>) -> String {
+    let rows: String = rows.collect();
     if rows.is_empty() { rows } else { format!("\n| argument | meaning |\n|---|---|\n{rows}") }
 }
 
-/// A section for each command below this one.
-fn sections(parent: &Command, words: &str) -> String {
+fn is_shown(argument: &Arg) -> bool {
+    !argument.is_hide_set() && !["help", "version"].contains(&argument.get_id().as_str())
+}
+
+fn own_arguments(command: &Command) -> impl Iterator<Item = &Arg> {
+    command.get_arguments().filter(|argument| is_shown(argument) && !argument.is_global_set())
+}
+
+/// Each command below this one, with the words that start it.
+fn commands<'c>(parent: &'c Command, words: &str) -> Vec<(String, &'c Command)> {
     let shown = parent.get_subcommands().filter(|command| !command.is_hide_set() && command.get_name() != "help");
-    let section = |command: &Command| {
+    let with_children = |command: &'c Command| {
         let words = format!("{words} {}", command.get_name());
-        let about = command.get_about().map(ToString::to_string).unwrap_or_default();
-        let arguments = table(command.get_arguments().filter(|argument| !argument.is_global_set()));
-        format!("\n## {words}\n\n{}.\n{arguments}{}", about.trim_end_matches('.'), sections(command, &words))
+        [vec![(words.clone(), command)], commands(command, &words)].concat()
     };
-    shown.map(section).collect()
+    shown.flat_map(with_children).collect()
+}
+
+fn name(argument: &Arg) -> String {
+    argument.get_long().map_or_else(|| format!("`{argument}`"), |long| format!("`--{long}`"))
+}
+
+/// The rows of the common arguments, by their names. Of several meanings of one name, only the most frequent one can be common.
+fn common_rows<'c>(commands: impl Iterator<Item = &'c Command>) -> BTreeMap<String, String> {
+    let mut counts = BTreeMap::<_, usize>::new();
+    for argument in commands.flat_map(own_arguments) {
+        *counts.entry((name(argument), row(argument))).or_default() += 1;
+    }
+    let mut frequent = Vec::from_iter(counts.into_iter().filter(|(_, count)| *count >= COMMON_FROM));
+    frequent.sort_by_key(|(_, count)| *count);
+    frequent.into_iter().map(|(named_row, _)| named_row).collect()
+}
+
+fn section(words: &str, command: &Command, common: &BTreeMap<String, String>) -> String {
+    let about = command.get_about().map(ToString::to_string).unwrap_or_default();
+    let is_common = |argument: &&Arg| common.get(&name(argument)) == Some(&row(argument));
+    let (shared, own): (Vec<_>, Vec<_>) = own_arguments(command).partition(is_common);
+    let names = Vec::from_iter(shared.into_iter().map(name)).join(", ");
+    let takes = if names.is_empty() { names } else { format!(" It takes {names}.") };
+    format!("\n## {words}\n\n{}.{takes}\n{}", about.trim_end_matches('.'), table(own.into_iter().map(row)))
 }
 
 #[test]
 fn the_page_has_every_command_with_its_arguments() {
     let mut guardian = super::whole_command();
     guardian.build();
-    let shared = table(guardian.get_arguments());
-    let page = format!("{INTRODUCTION}\nEvery command has these options:\n{shared}{}", sections(&guardian, "guardian"));
+    let commands = commands(&guardian, "guardian");
+    let common = common_rows(commands.iter().map(|(_, command)| *command));
+    let page = format!(
+        "{INTRODUCTION}\nEvery command has these options:\n{}\nSeveral commands share these arguments:\n{}{}",
+        table(guardian.get_arguments().filter(|argument| is_shown(argument)).map(row)),
+        table(common.values().cloned()),
+        commands.iter().map(|(words, command)| section(words, command, &common)).collect::<String>()
+    );
     expect_file!["../../docs/commands.md"].assert_eq(&page);
 }

@@ -46,7 +46,8 @@ pub(super) fn pages() -> BTreeMap<String, String> {
         let names = entries.map(|entry| entry.expect("an entry").file_name().into_string().expect("UTF-8"));
         names.filter(|name| name.ends_with(".md")).map(move |name| format!("{folder}/{name}"))
     });
-    let others = ["README.md", "CHANGELOG.md", "e2e/cluster/README.md", "engines/README.md"].map(str::to_owned);
+    let others =
+        ["README.md", "CHANGELOG.md", "e2e/cluster/README.md", "engines/README.md", "engines/frozen.md"].map(str::to_owned);
     docs.chain(others).map(|page| (page.clone(), read(&page))).collect()
 }
 

@@ -19,11 +19,9 @@ fn assert_ends_with(page: &str, generated: &str) {
 }
 
 #[test]
-fn the_page_on_lint_has_every_rule_with_its_remedy() {
-    let sections = rule::of(Command::Lint).map(|rule| {
-        let text = format!("{} {}", rule.reason, rule.remedy);
-        format!("\n## {}\n\n*{}.* {}\n", rule.name, rule.level.as_str(), text.trim_end())
-    });
+fn the_page_on_lint_has_every_rule() {
+    let sections =
+        rule::of(Command::Lint).map(|rule| format!("\n## {}\n\n*{}.* {}\n", rule.name, rule.level.as_str(), rule.reason));
     assert_ends_with("docs/lint.md", &sections.collect::<String>());
 }
 

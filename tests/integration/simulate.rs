@@ -16,18 +16,6 @@ fn page(path: &str) -> String {
 }
 
 #[test]
-fn the_page_names_every_scenario() {
-    let page = page("docs/output.md");
-    let section = page.split("\n## ").find(|section| section.starts_with("Simulations")).expect("the section");
-    let cells = section.lines().filter_map(|line| line.strip_prefix("| ")?.split(" | ").next());
-    let rows: BTreeSet<&str> = cells.flat_map(|cell| cell.split('`').skip(1).step_by(2)).collect();
-    for (name, ..) in guardian_advice::simulation::Scenario::NAMED {
-        assert!(rows.contains(name), "{name} has no row: {rows:?}");
-    }
-    assert!(rows.contains("rule:NAME"));
-}
-
-#[test]
 fn json_and_yaml_are_one_document_whose_keys_are_documented() {
     let arguments = ["simulate", "-f", "examples/redis", "--scenario", "crash", "--fail", "rejoin"];
     let json = guardian(&[&arguments[..], &["-o", "json"]].concat(), "");

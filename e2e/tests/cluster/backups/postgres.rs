@@ -143,7 +143,7 @@ async fn a_single_pod_outgrows_its_disk_and_is_backed_up_and_proven_and_restored
 
                 let binding = format!("guardian:{}:{}", jobs.home.name, jobs.name("backup"));
                 ns.kubectl.run(&["delete", "rolebinding", &binding]).await?.ok()?;
-                let status = guardian_e2e::guardian(&["status", "-n", &ns.name, SET]).await?;
+                let status = guardian(&["status", "-n", &ns.name, SET]).await?;
                 assert!(status.stderr.contains("is not backed up"), "{status:?}");
                 Ok(())
             })
