@@ -9,7 +9,8 @@ for (const database of databases) {
     const collection = client.getDB(database).getCollection(name);
     const result = collection.validate();
     if (!result.valid) fail(`The database is damaged: ${database}.${name}: ${result.errors[0]}`);
-    documents += collection.countDocuments();
+    // The records of a time series are its buckets.
+    documents += type === "timeseries" ? collection.countDocuments() : Number(result.nrecords);
     collections++;
     if (!documents && !canExpire) canExpire = [options, ...collection.getIndexes()].some(settings => "expireAfterSeconds" in settings);
   }
