@@ -35,7 +35,15 @@ impl<R: Repository, S: Server> Archiver<'_, R, S> {
     }
 
     /// Stores the log before and after the files, so that the archive has all that their recovery needs.
-    pub(crate) async fn base(&self, mut archive: Archive) -> Result<Archive, Failure> {
+    pub(crate) async fn base(&self, archive: Archive) -> Result<Archive, Failure> {
+        self.files(archive).await?;
+        let mut archive = self.repository.archive().await?;
+        self.log(&mut archive).await?;
+        Ok(archive)
+    }
+
+    /// Stores the log, and then the files. They can be restored once the log after them is stored too.
+    pub(super) async fn files(&self, mut archive: Archive) -> Result<(), Failure> {
         let history = self.log(&mut archive).await?.history;
         let catalogue = unless_stopped(self.repository.stop(), self.primary.ask(Step::new("catalogue"))).await;
         let catalogue = catalogue.inspect_err(|error| say!("Warning: the names of the tables are not stored: {error}")).ok();
@@ -51,10 +59,7 @@ impl<R: Repository, S: Server> Archiver<'_, R, S> {
         let base = Base::read(&facts, history, tree.ok_or("the repository does not list the base backup: run `restic check`")?)?;
         let description = format!("{}\n{}", facts.0, catalogue.map(|catalogue| catalogue.0).unwrap_or_default());
         let describe = async |sink: &mut UnixStream, _: &_| Ok(sink.write_all(description.as_bytes()).await?);
-        self.repository.store(&Entry::Base(Base { image: self.image.to_owned(), ..base }), describe).await?;
-        let mut archive = self.repository.archive().await?;
-        self.log(&mut archive).await?;
-        Ok(archive)
+        self.repository.store(&Entry::Base(Base { image: self.image.to_owned(), ..base }), describe).await.map(drop)
     }
 
     /// Commits the transactions of a mark, and says where the server is.

@@ -75,7 +75,9 @@ pub(crate) async fn base(set: &Set, settings: &Settings, schedule: Option<BaseSc
         let primary = InPod::primary(&runner).await?;
         stop.run_until_cancelled(Box::pin(server::keep_log_in_standbys(&runner))).await;
         let (archiver, before) = begin(primary, &repository).await?;
-        archive = archiver.base(before).await?;
+        archiver.files(before).await?;
+        // A switchover at this moment must not fail a backup whose files are stored.
+        (archive, _) = persistently(stop, async || store_log(&runner, &stop.child_token()).await).await?;
         let explain = |why: String| damage::quoting_stored(&why, format!("the base backup is useless, because {why}"));
         let window = archive.growing_window(set.uid()).map_err(explain)?;
         set.note(|ledger| ledger.state.restorable = Some(window.clone())).await?;
