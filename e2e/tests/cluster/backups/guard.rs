@@ -76,6 +76,7 @@ async fn getting_started_and_the_guide_on_backups_work_as_written() -> Outcome {
                 // The test's bucket already has a Secret with the page's name.
                 .replace("generic restic", "generic bucket")
                 .replace("--backup-secret", "--skip-isolation-test --backup-secret")
+                .replace("--keep-daily", "--skip-isolation-test --keep-daily")
                 .replace("backups/restic", &format!("{home}/bucket"));
             let followed = reader.follow_text(&text).await;
             let schedule = format!("guardian backup schedule -n shop {SET} --secret {home}/bucket");
