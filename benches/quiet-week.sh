@@ -8,9 +8,10 @@
 #   GUARDIAN  the command line tool, a release build
 #   DAYS      days of 1,440 marks (default: 7)
 #   RUNS      further runs (default: 60)
+#   UNMERGED  snapshots before those runs, which stand in for the runs of a day that is not merged yet (default: 1620)
 #   ROUNDS    restores to each moment (default: 3)
 #
-# It needs restic. It prints the seconds of each restore, and the MB that have entered its pod.
+# It needs restic and jq. It prints the seconds of each restore, and the MB that have entered its pod.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 # shellcheck source=archived.sh
@@ -38,6 +39,12 @@ for _ in $(seq "${ROUNDS:-3}"); do
     kubectl -n "$ns" delete pod restored > /dev/null
   done
 done
+
+# Each has the tag of the last run, and brings its own index file, as a run does.
+tag=$(restic snapshots --json --path /log.tar | jq -r 'last.tags[0]')
+# shellcheck disable=SC2016 # The inner shell expands its arguments.
+seq "${UNMERGED:-1620}" | xargs -r -P "$(nproc)" -n 1 bash -c \
+  'echo "$2" | restic backup --quiet --stdin --stdin-filename log.tar --host "$0" --tag "$1"' "$ns/postgres:archive" "$tag"
 
 bytes() { du -sb "$RESTIC_REPOSITORY" | cut -f1; }
 before=$(bytes) runs=${RUNS:-60}
