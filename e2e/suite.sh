@@ -140,7 +140,7 @@ case ${1:-} in
   argo-client-side) argo "$argo_twins" ;;
   metrics) e2e/nextest.sh "$metrics" ;;
   drills) e2e/nextest.sh "$(modules drills)" ;;
-  # With more of these at once, the webhook gets no answer from the API server in time, and lets evictions pass.
+  # With more of these at once, the API server gives up on the webhook, and lets evictions pass.
   data) e2e/cluster/databases.sh postgres postgres-basic && e2e/restic/install.sh && e2e/nextest.sh "$(modules data first_steps groups inspection lost_data)" --test-threads 2 ;;
   in-place) e2e/cluster/databases.sh postgres postgres-basic && e2e/restic/install.sh && e2e/nextest.sh "$(modules in_place)" ;;
   leaving) leaving ;;

@@ -174,7 +174,7 @@ pub enum Reason {
     InvalidPolicy,
     /// A policy by a user who may not run commands in the pods of its namespace.
     NotApproved,
-    /// A policy, or a request that can destroy data, could not be checked in time.
+    /// A policy, an eviction, or a request that can destroy data, could not be checked in time.
     NotAnswered,
     /// A policy whose approval could not be recorded.
     NotRecorded,

@@ -286,7 +286,8 @@ impl Handler for Webhook {
         let _memory = trees.acquire_many(u32::try_from(review.tree_size() >> 10).unwrap_or(u32::MAX)).await;
         let verdict = self.decide(&call).await;
         // The API server has gone on without this verdict, so nothing may be stored for it.
-        let verdict = if is_abandoned() { verdict } else { self.denials.or_last(&review, self.keep(&call, verdict).await) };
+        let verdict =
+            if is_abandoned() { verdict } else { self.denials.or_last(&review, self.keep(&call, verdict).await, call.deadline) };
         pending.is_answered = true;
         // The call of the ordinary webhook has recorded the request. This one adds something only if that has lacked the time.
         let adds_to_record =

@@ -95,6 +95,11 @@ async fn updates_and_drains_take_one_pod_of_a_release_at_a_time_and_the_primary_
         replaced_in_order(ns, &old).await?;
 
         let old = pods(ns, &["db-read-0", "db-primary-0"]).await?;
+        // The primary asks first. Both requests are recorded before either is repeated, however long kubectl takes to start.
+        for pod in ["db-primary-0", "db-read-0"] {
+            let answer = ns.evict(pod, "", &json!({})).await?;
+            assert!(answer.stderr.contains("try again"), "{pod}: {}", answer.stderr);
+        }
         let evict = async |pod| eventually("the pod is evicted", async || ns.evict(pod, "", &json!({})).await?.ok()).await;
         tokio::try_join!(evict("db-primary-0"), evict("db-read-0"))?;
         replaced_in_order(ns, &old).await?;

@@ -352,12 +352,11 @@ async fn a_hold_lets_the_primary_go() {
     waits(&replica.evict("redis-0").await, "pod redis-0 holds the role primary");
 }
 
-/// Whatever fault any of the calls has, the pod can be evicted, and the answer arrives in time.
+/// Whatever error any of the calls has, the pod can be evicted, and the answer arrives in time.
 #[tokio::test(start_paused = true)]
-async fn a_cluster_that_does_not_answer_never_holds_a_pod() {
+async fn a_cluster_that_answers_with_errors_never_holds_a_pod() {
     for kind in QUESTIONS.into_iter().chain(["POST leases"]) {
-        for fault in [Fault::Status(403), Fault::Status(404), Fault::Status(500), Fault::Status(429), Fault::Cut, Fault::Silence]
-        {
+        for fault in [Fault::Status(403), Fault::Status(404), Fault::Status(500), Fault::Status(429), Fault::Cut] {
             if (kind, fault) == ("GET leases", Fault::Status(404)) {
                 continue; // this is the normal answer if there is no Lease
             }
@@ -386,6 +385,31 @@ async fn a_slow_answer_does_not_end_a_wait_but_half_a_minute_of_them_does() {
         cluster.api.fail_next(kind, Fault::Silence);
         goes(&replica.evict("redis-0").await, "could not be read");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_slow_answer_to_the_first_request_lets_no_primary_go_but_half_a_minute_of_them_does() {
+    for kind in QUESTIONS.into_iter().chain(["POST leases"]) {
+        let mut cluster = Cluster::new();
+        let replica = cluster.replica("webhook").await;
+        for _ in 0..2 {
+            cluster.api.fail_next(kind, Fault::Silence);
+            let asked = Instant::now();
+            waits(&replica.evict("redis-0").await, "the guardian could not read in time whether pod redis-0 can be evicted");
+            assert!(asked.elapsed() < Duration::from_secs(2), "{kind}: {:?}", asked.elapsed());
+            advance(Duration::from_secs(15)).await;
+        }
+        cluster.api.fail_next(kind, Fault::Silence);
+        goes(&replica.evict("redis-0").await, "could not be re");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_slow_answer_does_not_hold_the_pod_of_a_deployment() {
+    let mut cluster = Cluster::new();
+    let replica = cluster.replica("webhook").await;
+    cluster.api.fail_next("GET pods", Fault::Silence);
+    goes(&replica.evict("web-7d4b9c6f5d-x2k8q").await, "could not be read");
 }
 
 /// Names that are not valid in Kubernetes must not become part of a URL.
