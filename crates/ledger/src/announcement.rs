@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use guardian_objects::{Object, entries, metadata};
+use guardian_objects::{Object, entries, is_dns_label, metadata};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
@@ -19,6 +19,7 @@ const PREFIXES: [&str; 2] = ["guardian-backups-", "guardian-snapshot-proofs-"];
 const GENERATION: &str = "generation";
 /// Only the scheduler's ConfigMaps have this key.
 pub const REPOSITORY: &str = "repository";
+const SECRET: &str = "secret";
 const SOURCE: &str = "source";
 const PROBLEM: &str = "problem";
 /// The most characters of a problem.
@@ -36,6 +37,9 @@ pub struct Announcement {
     /// `NAMESPACE/NAME` of the repository, if the scheduler keeps the CronJobs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub repository: Option<String>,
+    /// `NAMESPACE/NAME` of the Secret with restic's variables, if `guardian backup schedule` has written the CronJobs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub secret: Option<String>,
     /// The name under which that repository stores this cluster's backups.
     #[serde(skip)]
     pub source: Option<String>,
@@ -56,11 +60,16 @@ pub fn set_of(name: &str) -> Option<&str> {
     PREFIXES.iter().find_map(|prefix| name.strip_prefix(prefix))
 }
 
+/// The name goes into commands that people copy, so nothing else may pass for one.
+fn names_a_secret(text: &str) -> bool {
+    text.split_once('/').is_some_and(|(namespace, name)| is_dns_label(namespace) && name.split('.').all(is_dns_label))
+}
+
 impl Announcement {
     /// Removes from the data of a ConfigMap what no announcement has, so that a watch need not keep it.
     pub fn keep_known(data: &mut BTreeMap<String, String>) {
         let is_known =
-            |key: &str| [GENERATION, REPOSITORY, SOURCE].contains(&key) || STEPS.iter().any(|(_, known)| key == *known);
+            |key: &str| [GENERATION, REPOSITORY, SECRET, SOURCE].contains(&key) || STEPS.iter().any(|(_, known)| key == *known);
         data.retain(|key, value| {
             is_known(key) && value.len() <= 200 || key == PROBLEM && value.chars().count() <= LONGEST_PROBLEM
         });
@@ -76,13 +85,19 @@ impl Announcement {
                 schedules: STEPS.into_iter().filter_map(schedule).collect(),
                 generation,
                 repository: data.get(REPOSITORY).cloned(),
+                secret: data.get(SECRET).filter(|text| names_a_secret(text)).cloned(),
                 source: data.get(SOURCE).cloned(),
                 problem: data.get(PROBLEM).cloned(),
             }
         };
         maps.into_iter().map(one).reduce(|first, mut other| {
             other.schedules.extend(first.schedules);
-            Self { generation: first.generation.min(other.generation), schedules: other.schedules, ..first }
+            Self {
+                generation: first.generation.min(other.generation),
+                schedules: other.schedules,
+                secret: first.secret.or(other.secret),
+                ..first
+            }
         })
     }
 
@@ -99,6 +114,7 @@ impl Announcement {
         let mut data: BTreeMap<String, String> = STEPS.into_iter().filter_map(entry).collect();
         data.insert(GENERATION.to_owned(), self.generation.to_string());
         data.extend(self.repository.clone().map(|name| (REPOSITORY.to_owned(), name)));
+        data.extend(self.secret.clone().map(|name| (SECRET.to_owned(), name)));
         data.extend(self.source.clone().map(|name| (SOURCE.to_owned(), name)));
         data.extend(self.problem.as_ref().map(|why| (PROBLEM.to_owned(), why.chars().take(LONGEST_PROBLEM).collect())));
         let [of_backups, of_snapshots] = names(set);
@@ -126,6 +142,7 @@ impl Announcement {
                 (None, _) => {}
             }
         }
+        state.backup_secret.clone_from(&self.secret);
         state.announced = Some(self.digest());
     }
 }
@@ -152,6 +169,25 @@ mod tests {
         assert_ne!(of_snapshots.name(), written.name());
         let both = Announcement::read([&texts(written.as_json(), "/data"), &texts(of_snapshots.as_json(), "/data")]);
         assert_eq!(both, Some(of(&[(BACKUP, "7 3 * * * UTC"), (PROOF, "7 5 * * * UTC")])));
+    }
+
+    #[test]
+    fn the_advised_restore_names_the_secret_of_the_schedule_unless_that_is_no_name() {
+        for (secret, flags) in [
+            ("backups/restic.eu", "--backup ID --secret backups/restic.eu --replace`"),
+            ("backups/restic; rm -rf ~", "--backup ID --replace`"),
+            ("restic", "--backup ID --replace`"),
+        ] {
+            let written = Announcement { secret: Some(secret.to_owned()), ..of(&[(BACKUP, "7 3 * * * UTC")]) };
+            let mut data = texts(written.manifest("shop", "db").as_json(), "/data");
+            Announcement::keep_known(&mut data);
+            let mut state = State::new("uid");
+            Announcement::read([&data]).unwrap().apply(&mut state, Timestamp::UNIX_EPOCH);
+            state.end_step(BACKUP, Timestamp::UNIX_EPOCH, true);
+            state.data.loss = Some(crate::DataLoss { since: Timestamp::UNIX_EPOCH, why: String::new() });
+            let advice = state.advice_for_lost_data("shop", "db").unwrap();
+            assert!(advice.contains(flags), "{advice}");
+        }
     }
 
     #[test]

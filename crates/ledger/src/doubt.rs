@@ -38,9 +38,10 @@ impl State {
         self.advice_for_loss(&format!("-n {namespace} {set}")).or_else(|| self.advice_for_suspicion(namespace, set))
     }
 
-    /// The flag with which a command reaches the repository, if the policy names one.
+    /// The flag with which a command reaches the repository, if the policy or the schedule names one.
     fn secret_flag(&self) -> String {
-        self.declared.as_ref().map(|declared| format!(" --secret {}", declared.plan.repository)).unwrap_or_default()
+        let secret = self.declared.as_ref().map(|declared| &declared.plan.repository).or(self.backup_secret.as_ref());
+        secret.map(|secret| format!(" --secret {secret}")).unwrap_or_default()
     }
 
     fn advice_for_loss(&self, target: &str) -> Option<String> {
@@ -50,7 +51,7 @@ impl State {
         let how = if self.content.empty.is_some() { "--set-aside" } else { "--replace" };
         let of_archive = self.archived_before_loss().map(|to| {
             format!(
-                "The archive has the data up to {to}, and `guardian restore time {target} --to-time {to} --replace{secret}` restores it. "
+                "The archive has the data up to {to}, and `guardian restore time {target} --to-time {to}{secret} --replace` restores it. "
             )
         });
         let snapshot = self.content.last_snapshot.as_ref().filter(|snapshot| snapshot.time <= *since);
@@ -59,7 +60,7 @@ impl State {
                 "The newest snapshot is of {time:.0}, and `guardian restore snapshot {target} --from {id} --to NAME` opens it. "
             )
         });
-        let restore = |id: &str| format!("`guardian restore dump {target} --backup {id} {how}{secret}`");
+        let restore = |id: &str| format!("`guardian restore dump {target} --backup {id}{secret} {how}`");
         let of_dump = match (dump, &of_archive) {
             (Some(GoodBackup { id, time }), None) => {
                 format!("The newest backup is {id} of {time:.0}, and {} restores it. ", restore(id))
@@ -69,7 +70,10 @@ impl State {
             }
             // The CronJobs of an earlier release record no ID.
             (None, _) if self.backups.get(BACKUP).is_some_and(|run| run.succeeded.is_some()) => {
-                format!("Find the newest backup before that with `guardian backup list {target}`, and run {}. ", restore("ID"))
+                format!(
+                    "Find the newest backup before that with `guardian backup list {target}{secret}`, and run {}. ",
+                    restore("ID")
+                )
             }
             // `elsewhere` names the backups of a predecessor.
             (None, None) if self.data.succession.as_ref().is_some_and(|succession| succession.has_backup) => String::new(),
@@ -96,8 +100,8 @@ impl State {
             )
         });
         Some(format!(
-            "the database may have lost data: {}. No backup is proven or deleted until you run `guardian restore dump {target} --backup {} \
-             --replace{secret}`, or `guardian data accept {target}` if the data is right{}",
+            "the database may have lost data: {}. No backup is proven or deleted until you run `guardian restore dump {target} --backup {}{secret} \
+             --replace`, or `guardian data accept {target}` if the data is right{}",
             suspicion.why,
             suspicion.last_good.as_deref().unwrap_or("ID"),
             of_archive.unwrap_or_default()

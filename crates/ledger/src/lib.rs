@@ -234,6 +234,9 @@ pub struct State {
     /// The digest of the announcement from which the schedules in `backups` were last taken.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub announced: Option<String>,
+    /// `NAMESPACE/NAME` of the Secret that this announcement has named, for the advice on restores.
+    #[serde(default, rename = "backupSecret", skip_serializing_if = "Option::is_none")]
+    pub backup_secret: Option<String>,
     /// The backups that its policy declares.
     #[serde(default, rename = "declaredBackups", skip_serializing_if = "Option::is_none")]
     pub declared: Option<DeclaredBackups>,

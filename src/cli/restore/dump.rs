@@ -2,6 +2,8 @@
 
 pub(super) mod set_aside;
 
+use std::cell::RefCell;
+
 use clap::builder::NonEmptyStringValueParser;
 use guardian_backup::jobs::{self, Worker};
 use guardian_backup::rights::Rights;
@@ -151,13 +153,23 @@ impl Args {
         };
         let rights = Rights::of_backup(remote::original(set));
         // With --yes, the Job's log shows what goes.
-        if replaces_data && !self.yes {
-            if self.job.print_job || !preview_in_job(set, &about, &worker, &rights).await {
-                show_replacement(request, runner, None).await?;
-            }
-            self.confirm_replacement(set)?;
+        if !replaces_data || self.yes {
+            return self.job.run(&set.cluster, &worker, &rights).await;
         }
-        self.job.run(&set.cluster, &worker, &rights).await
+        let preview = if self.job.print_job { None } else { preview_in_job(set, &about, &worker, &rights).await };
+        let Some(shown) = preview else {
+            show_replacement(request, runner, None).await?;
+            self.confirm_replacement(set)?;
+            return self.job.run(&set.cluster, &worker, &rights).await;
+        };
+        self.confirm_replacement(set)?;
+        // The Job lists the data again, and only what has changed since the preview is news.
+        let print_if_new = |line: &str| {
+            if !shown.iter().any(|earlier| earlier == line) {
+                anstream::println!("{line}");
+            }
+        };
+        remote::run(&set.cluster, &worker, &rights, print_if_new).await
     }
 
     fn confirm_replacement(&self, set: &Set) -> Result<(), Failure> {
@@ -188,13 +200,18 @@ async fn show_replacement(request: &Request, runner: &Runner, chosen: Option<&Ch
     Ok(())
 }
 
-/// Has a Job show what the restore would replace, because only a Job can read the repository. Returns whether that has worked.
-async fn preview_in_job(set: &Set, about: &str, restore: &Worker, rights: &Rights) -> bool {
+/// Has a Job show what the restore would replace, because only a Job can read the repository. Returns its lines, if that has worked.
+async fn preview_in_job(set: &Set, about: &str, restore: &Worker, rights: &Rights) -> Option<Vec<String>> {
     let mut worker = Worker { name: jobs::name(about, "preview"), ..restore.clone() };
     worker.arguments.retain(|argument| argument != "--yes");
     worker.arguments.push("--preview".to_owned());
-    let ended = remote::run(&set.cluster, &worker, rights, |line| say!("{line}")).await;
-    ended.inspect_err(|error| say!("Warning: {error}")).is_ok()
+    let shown = RefCell::new(Vec::new());
+    let show = |line: &str| {
+        say!("{line}");
+        shown.borrow_mut().push(line.to_owned());
+    };
+    remote::run(&set.cluster, &worker, rights, show).await.inspect_err(|error| say!("Warning: {error}")).ok()?;
+    Some(shown.into_inner())
 }
 
 /// The arguments with which a Job runs a restore. It cannot ask for confirmation.

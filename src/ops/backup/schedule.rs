@@ -104,7 +104,9 @@ impl Schedule {
                 entry.deadline
             ))));
         }
-        all.push(timetable::announcement(&self.entries, &self.time_zone).manifest(&set.namespace, set.name()));
+        let mut announcement = timetable::announcement(&self.entries, &self.time_zone);
+        announcement.secret = self.restic.as_ref().map(|restic| format!("{}/{}", self.home, restic.secret));
+        all.push(announcement.manifest(&set.namespace, set.name()));
         let warnings = remote::warnings(&set.cluster, &self.worker(BACKUP, Vec::new())).await;
         warnings.iter().for_each(|warning| say!("Warning: {warning}"));
         Ok(all)

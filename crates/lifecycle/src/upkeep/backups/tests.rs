@@ -11,6 +11,7 @@ fn declaring(keys: &str) -> Example {
 fn answer(repository: Option<&str>, problem: Option<&str>) -> Announcement {
     let schedules = [(BACKUP.to_owned(), "0 3 * * *".to_owned())].into();
     Announcement {
+        secret: None,
         schedules,
         generation: 0,
         source: None,
