@@ -82,6 +82,8 @@ kubectl create namespace shop
 kubectl -n shop apply -f examples/postgres-basic/statefulset.yaml
 kubectl -n shop rollout status statefulset postgres --timeout=300s
 guardian guard -n shop postgres --yes
+guardian status -n shop postgres | grep InPlace
+guardian guard -n shop postgres --yes --restart
 [ "$(kubectl -n shop get pod postgres-0 -o jsonpath='{.status.initContainerStatuses[0].imageID}')" = "$image@${pinned#*@}" ]
 guardian status -n shop postgres | grep Guarded
 
