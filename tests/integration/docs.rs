@@ -47,7 +47,8 @@ pub(super) fn pages() -> BTreeMap<String, String> {
         names.filter(|name| name.ends_with(".md")).map(move |name| format!("{folder}/{name}"))
     });
     let others =
-        ["README.md", "CHANGELOG.md", "e2e/cluster/README.md", "engines/README.md", "engines/frozen.md"].map(str::to_owned);
+        ["README.md", "CHANGELOG.md", "benches/README.md", "e2e/cluster/README.md", "engines/README.md", "engines/frozen.md"]
+            .map(str::to_owned);
     docs.chain(others).map(|page| (page.clone(), read(&page))).collect()
 }
 
