@@ -11,8 +11,10 @@ use tokio::time::Instant;
 
 /// How long a pod waits without the facts. After that, it goes: an API server that stays slow blocks no drain.
 const REPEATED_FOR: Duration = Duration::from_secs(30);
-/// How long a denial is remembered, so that a client that rarely asks does not begin a new wait each time.
-const REMEMBERED_FOR: Duration = Duration::from_mins(5);
+/// How long a denial with a reason is remembered. The pod has probably gone by then, and its successor gets a wait of its own.
+const REASONED_REMEMBERED_FOR: Duration = Duration::from_mins(1);
+/// How long a denial without the facts is remembered, so that a client that rarely asks does not begin a new wait each time.
+const UNANSWERED_REMEMBERED_FOR: Duration = Duration::from_mins(5);
 
 /// By namespace and pod.
 #[derive(Default)]
@@ -27,7 +29,7 @@ impl Denials {
         }
         let mut all = self.0.lock();
         let now = Instant::now();
-        all.retain(|_, (at, _)| now < *at + REMEMBERED_FOR);
+        all.retain(|_, (at, denial)| now < *at + remembered_for(denial));
         let pod = (review.namespace.to_string(), review.name.to_string());
         if matches!(verdict.reason, Reason::HandingOver | Reason::MembersRejoin) {
             all.insert(pod, (now, verdict.clone()));
@@ -40,11 +42,18 @@ impl Denials {
         if now >= deadline && may_have_to_wait(review) {
             all.entry(pod.clone()).or_insert_with(|| (now, try_again(&review.name)));
         }
-        match all.get(&pod) {
-            Some((at, denial)) if now < *at + REPEATED_FOR => denial.clone(),
-            _ => verdict,
+        if let Some((at, denial)) = all.get(&pod)
+            && now < *at + REPEATED_FOR
+        {
+            return denial.clone();
         }
+        all.remove(&pod);
+        verdict
     }
+}
+
+fn remembered_for(denial: &Verdict) -> Duration {
+    if denial.reason == Reason::NotAnswered { UNANSWERED_REMEMBERED_FOR } else { REASONED_REMEMBERED_FOR }
 }
 
 /// Only the pods of a StatefulSet wait, and the guardian's controller has put its own evictions in order.

@@ -405,6 +405,21 @@ async fn a_slow_answer_to_the_first_request_lets_no_primary_go_but_half_a_minute
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_later_drain_of_a_pod_with_the_same_name_waits_again_and_a_client_that_rarely_asks_gets_through() {
+    let mut cluster = Cluster::new();
+    let replica = cluster.replica("webhook").await;
+    waits(&replica.evict("redis-0").await, "pod redis-0 holds the role primary");
+    for _ in 0..2 {
+        advance(Duration::from_mins(2)).await;
+        cluster.api.fail_next("GET pods", Fault::Silence);
+        waits(&replica.evict("redis-0").await, "could not read in time");
+        advance(Duration::from_mins(2)).await;
+        cluster.api.fail_next("GET pods", Fault::Silence);
+        goes(&replica.evict("redis-0").await, "could not be read");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_slow_answer_does_not_hold_the_pod_of_a_deployment() {
     let mut cluster = Cluster::new();
     let replica = cluster.replica("webhook").await;
