@@ -38,9 +38,11 @@ impl State {
         self.advice_for_loss(&format!("-n {namespace} {set}")).or_else(|| self.advice_for_suspicion(namespace, set))
     }
 
-    /// The flag with which a command reaches the repository, if the policy or the schedule names one.
-    fn secret_flag(&self) -> String {
-        let secret = self.declared.as_ref().map(|declared| &declared.plan.repository).or(self.backup_secret.as_ref());
+    /// The flag with which a command reaches the repository, if the schedule or the policy names one. Beside a schedule, the
+    /// policy's key has no effect.
+    #[must_use]
+    pub fn secret_flag(&self) -> String {
+        let secret = self.backup_secret.as_ref().or_else(|| self.declared.as_ref().map(|declared| &declared.plan.repository));
         secret.map(|secret| format!(" --secret {secret}")).unwrap_or_default()
     }
 

@@ -100,7 +100,9 @@ impl SetSummary {
             return None;
         }
         let is_unexplained = self.pods.iter().all(|pod| !pod.ready) && self.causes_of_crashes(now).next().is_none();
-        let command = format!("guardian restore time -n {} {} --to-time latest --replace", self.namespace.name, self.name());
+        let secret = self.ledger()?.state.secret_flag();
+        let command =
+            format!("guardian restore time -n {} {} --to-time latest{secret} --replace", self.namespace.name, self.name());
         is_unexplained.then(|| format!("No server starts. If its log says that files are damaged, `{command}` restores the data up to the last commit on the volumes."))
     }
 

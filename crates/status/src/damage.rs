@@ -24,7 +24,7 @@ impl SetSummary {
         Some(format!(
             "its newest backup is of {}. {}",
             time(backup.time),
-            advice_to_set_aside(namespace, self.name(), &backup.id)
+            advice_to_set_aside(namespace, self.name(), &format!("{}{}", backup.id, state.secret_flag()))
         ))
     }
 }

@@ -53,7 +53,8 @@ async fn after_a_lost_volume_no_backup_is_deleted_and_a_job_replaces_the_new_row
                 let backups = listed(&jobs).await?;
                 assert_eq!(Vec::from_iter(backups.iter().map(|backup| backup["suspect"].clone())), [false, true]);
                 let good = backups[0]["id"].as_str().unwrap_or_default();
-                let advice = crate::advice::advised(ns, SET, &format!("--backup {good:.8} --replace")).await?;
+                let flags = format!("--backup {good:.8} --secret {}/restic --replace", jobs.home.name);
+                let advice = crate::advice::advised(ns, SET, &flags).await?;
                 // A new tag changes the ID once more, and no run of a backup tells the ledger. The advice must still work.
                 bucket.shell(&format!("restic tag --quiet --add keep {good}")).await?.ok()?;
                 let restore =
@@ -66,7 +67,7 @@ async fn after_a_lost_volume_no_backup_is_deleted_and_a_job_replaces_the_new_row
                     let done = restore(flags).await?;
                     assert!(done.code == Some(code) && format!("{}{}", done.stdout, done.stderr).contains(words), "{done:?}");
                 }
-                let done = guardian(&Vec::from_iter(advice.split(' ').skip(1).chain([&secret, "--yes"]))).await?.ok()?;
+                let done = guardian(&Vec::from_iter(advice.split(' ').skip(1).chain(["--yes"]))).await?.ok()?;
                 assert!(format!("{}{}", done.stdout, done.stderr).contains("nothing is missing"), "{done:?}");
                 assert_eq!(sql(ns, FIRST, DIGEST).await?, digest);
                 assert_eq!(ns.kubectl.run(&["get", "roles", "-o", "name"]).await?.stdout.matches("-restore").count(), 0);
