@@ -113,7 +113,8 @@ kubectl-tables: ## Are the tables in tests/kubectl what kubectl reads? The tests
 	cd tests/kubectl && go run . check
 
 pure = $(addprefix --package guardian-,policy ledger recognition admission lifecycle restart backup status advice)
-properties = tests::properties tests::property role::tests::whatever simulation::tests::whatever metric::tests::served::whatever
+properties = tests::properties tests::property role::tests::whatever simulation::tests::whatever metric::tests::served::whatever \
+  wal::tests::every_record wal::tests::a_log_that_is_cut a_moment_restores_if open_segments::without_a_fault open_segments::whatever
 # The properties and the models share an optimised build, because so many cases take hours with a debug build.
 properties: ## The properties over 100,000 cases each, other ones each time (`make unit`: a few thousand, always the same)
 	export PROPTEST_RNG_SEED=$$RANDOM$$RANDOM && echo "PROPTEST_RNG_SEED=$$PROPTEST_RNG_SEED" && \

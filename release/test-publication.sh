@@ -79,22 +79,28 @@ e2e/cluster/databases.sh postgres > /dev/null
 guardian install | kubectl apply -f - > /dev/null
 e2e/await-guardian.sh
 kubectl create namespace shop
-kubectl -n shop apply -f examples/postgres-basic/statefulset.yaml
+# The direct connection needs free memory in the container.
+sed 's/memory: 192Mi/memory: 512Mi/' examples/postgres-basic/statefulset.yaml | kubectl -n shop apply -f -
 kubectl -n shop rollout status statefulset postgres --timeout=300s
+state() { guardian status -n shop postgres -o json | jq -r '.sets[0].state'; }
 guardian guard -n shop postgres --yes
-guardian status -n shop postgres | grep InPlace
+[ "$(state)" = InPlace ]
 guardian guard -n shop postgres --yes --restart
 [ "$(kubectl -n shop get pod postgres-0 -o jsonpath='{.status.initContainerStatuses[0].imageID}')" = "$image@${pinned#*@}" ]
-guardian status -n shop postgres | grep Guarded
+[ "$(state)" = Guarded ]
 
 say "the released command restores it to a moment, for which it runs in the pod too"
 e2e/restic/install.sh
 export RESTIC_REPOSITORY=$work/repository RESTIC_CACHE_DIR=$work/cache RESTIC_PASSWORD=throwaway
 sql() { kubectl -n shop exec postgres-0 -c postgres -- psql -XAt -U shop -c "$1"; }
 restic init > /dev/null
-guardian backup base -n shop postgres
+# Only 256 MiB or more take the direct connection.
+sql "create unlogged table bulk as select repeat('x', 1000) from generate_series(1, 280000)"
+sql checkpoint
+guardian backup base -n shop postgres 2>&1 | tee "$work/stored"
+grep 'takes a direct connection' "$work/stored" > /dev/null
 sql 'create table orders as select generate_series(1, 1000) as id'
 guardian restore time -n shop postgres --to-time latest --replace --yes 2>&1 | tee "$work/restored"
-grep 'go directly' "$work/restored" > /dev/null
+grep 'takes a direct connection' "$work/restored" > /dev/null
 [ "$(sql 'select count(*) from orders')" = 1000 ]
 say "passed"

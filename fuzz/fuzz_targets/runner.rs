@@ -26,7 +26,7 @@ fuzz_target!(|data: &[u8]| {
     if let Ok(request) = protocol::read::<Collect>(data, uid)
         && request.fault().is_none()
     {
-        assert!(!request.probes.is_empty() || request.stop.is_some());
+        assert!(!request.probes.is_empty() || request.stop.is_some() || request.start.is_some() || request.run.is_some());
     }
     if let Ok(installed) = Installed::decode(data)
         && let Ok(text) = installed.encode()

@@ -85,14 +85,15 @@ pub fn created(object: &Value, facts: &ClusterFacts) -> (Verdict, Value) {
 /// The object after the patch.
 ///
 /// # Panics
-/// If the patch does not apply or changes anything except the template.
+/// If the patch does not apply or changes anything except the template and `rollingUpdate`.
 #[must_use]
 pub fn patched(object: &Value, verdict: &Verdict) -> Value {
     let mut after = object.clone();
     let operations: Value = serde_json::to_value(&verdict.patch).expect("a patch is JSON");
     for operation in operations.as_array().into_iter().flatten() {
         let path = operation["path"].as_str().expect("a path");
-        assert!(path == "/spec/template" || path.starts_with("/spec/template/"), "{operation}");
+        let is_of_template = path == "/spec/template" || path.starts_with("/spec/template/");
+        assert!(is_of_template || path.starts_with("/spec/updateStrategy/rollingUpdate"), "{operation}");
     }
     let patch: json_patch::Patch = serde_json::from_value(operations).expect("a patch of RFC 6902");
     json_patch::patch(&mut after, &patch).expect("a patch that applies");
