@@ -45,7 +45,8 @@ use shared::SharedReads;
 use tokio::time::Instant;
 
 /// Time that the requests to the API server for one review take at most, together. The API server waits for 2 s, and the rest is for the way
-/// there and back. One request takes a few milliseconds, but on an overloaded API server hundreds, and without an answer the webhook fails open.
+/// there and back. One request takes a few milliseconds, but on an overloaded API server hundreds. Without an answer the webhook fails open,
+/// except that an eviction is first told to try again.
 pub(crate) const REVIEW_LIMIT: Duration = Duration::from_millis(1500);
 /// The same for a policy. The API server waits for 5 s, because a policy that is not approved is refused.
 pub(crate) const POLICY_REVIEW_LIMIT: Duration = Duration::from_millis(4500);
